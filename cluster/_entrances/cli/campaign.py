@@ -11,7 +11,7 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._entrances.cli.campaign_progress import ProgressPrinter
-from cluster._entrances.cli.campaign_shrinking import minimal_data, minimal_lines, size
+from cluster._entrances.cli.campaign_shrinking import minimal_data, minimal_lines, shrinking_status
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
 from cluster._experiments.campaign.driver import CampaignDriver, CampaignOptions
 from cluster._experiments.campaign.seeds import parse
@@ -60,19 +60,13 @@ def run(scenario: Scenario, options: CampaignOptions) -> int:
     """Runs the campaign, prints its progress and its summary, and returns the exit status."""
     driver = CampaignDriver(scenario, options)
     printer = ProgressPrinter(driver.statistics, options.replay, quiet=options.as_json)
-
-    def say(*lines: str) -> None:
-        printer.clear()
-        if not options.as_json:
-            print(*lines, sep="\n")
-
     driver.campaign.on_failure, driver.campaign.on_tick = printer.failure, printer.bar
     driver.on_searched = printer.summary
-    driver.on_chosen = lambda chosen: say(
+    driver.on_chosen = lambda chosen: printer.say(
         f"shrinking seed {chosen.seed}: {chosen.kind}" if chosen else "nothing to shrink: no seed is violated"
     )
-    driver.on_smaller = lambda runs, smallest: printer.shrinking(runs, size(smallest))
-    driver.on_shrunk = lambda minimal: say(*minimal_lines(minimal))
+    driver.on_smaller = lambda runs, smallest: printer.status(shrinking_status(runs, smallest))
+    driver.on_shrunk = lambda minimal: printer.say(*minimal_lines(minimal))
     try:
         driver.run()
     finally:

@@ -3,10 +3,9 @@
 The bar is drawn only on a terminal; a pipe gets whole lines and nothing else.
 """
 
-import sys
 from collections.abc import Callable, Mapping
-from typing import TextIO
 
+from cluster._entrances.cli.printer import Printer
 from cluster._experiments.campaign.coverage import Coverage
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.statistics import CampaignStatistics
@@ -19,62 +18,33 @@ Replay = Callable[[int], str]
 """The one command that does a seed again."""
 
 
-class ProgressPrinter:
-    """`out` for people; with --json nothing but the bar, on standard error."""
+class ProgressPrinter(Printer):
+    """Prints a campaign as it runs. With `quiet`, it only draws the bar."""
 
-    def __init__(
-        self, statistics: CampaignStatistics, replay: Replay, out: TextIO | None = None, *, quiet: bool = False
-    ) -> None:
+    def __init__(self, statistics: CampaignStatistics, replay: Replay, *, quiet: bool = False) -> None:
+        super().__init__(quiet=quiet)
         self.statistics = statistics
         self._replay = replay
-        self._out = out or sys.stdout
-        self._screen = sys.stderr if sys.stderr.isatty() else None
-        self._quiet = quiet
         self._failures = 0
-        self._drawn = False
 
     def bar(self) -> None:
-        if self._screen is None:
-            return
         tally = self.statistics
         total = len(tally.seeds)
         filled = WIDTH * tally.done // total
         left = f", {elapsed_text((total - tally.done) / tally.rate)} left" if tally.rate else ""
         bad = tally.outcomes["violated"], tally.outcomes["unknown"]
         words = "".join(f", {n} {name}" for n, name in zip(bad, ("violated", "unknown"), strict=True) if n)
-        self._draw(f"[{'#' * filled}{'.' * (WIDTH - filled)}] {tally.done}/{total}, {tally.rate:.1f}/s{left}{words}")
-
-    def shrinking(self, runs: int, size: str) -> None:
-        """How small it is by now."""
-        self._draw(f"{runs} runs; smallest so far: {size}")
-
-    def _draw(self, line: str) -> None:
-        if self._screen is not None:
-            self._screen.write(f"\r\x1b[2K{line}")
-            self._screen.flush()
-            self._drawn = True
-
-    def clear(self) -> None:
-        if self._drawn and self._screen is not None:
-            self._screen.write("\r\x1b[2K")
-            self._screen.flush()
-            self._drawn = False
+        self.status(f"[{'#' * filled}{'.' * (WIDTH - filled)}] {tally.done}/{total}, {tally.rate:.1f}/s{left}{words}")
 
     def failure(self, result: Result) -> None:
         self._failures += 1
-        if self._quiet or self._failures > SHOWN + 1:
-            return
-        self.clear()
-        if self._failures > SHOWN:
-            print("further ones are counted in the summary; --json has them all", file=self._out, flush=True)
-            return
-        print(f"seed {result.seed}: {result.outcome}: {result.reason}", file=self._out)
-        print(f"    {self._replay(result.seed)}", file=self._out, flush=True)
+        if self._failures <= SHOWN:
+            self.say(f"seed {result.seed}: {result.outcome}: {result.reason}", f"    {self._replay(result.seed)}")
+        elif self._failures == SHOWN + 1:
+            self.say("further ones are counted in the summary; --json has them all")
 
     def summary(self) -> None:
-        self.clear()
-        if not self._quiet:
-            print("\n".join(lines(self.statistics, self._replay)), file=self._out, flush=True)
+        self.say(*lines(self.statistics, self._replay))
 
 
 def outcomes_line(statistics: CampaignStatistics) -> str:

@@ -7,6 +7,11 @@ from cluster._experiments.campaign.shrink import ShrinkResult
 from cluster._experiments.scenario.model import Scenario, Step
 
 
+def shrinking_status(runs: int, smallest: Scenario) -> str:
+    """Returns the status line of a shrinker that is at work."""
+    return f"{runs} runs; smallest so far: {size(smallest)}"
+
+
 def minimal_lines(minimal: Minimal) -> list[str]:
     shrunk, verdict = minimal.shrunk, minimal.verdict
     has_other_choices = minimal.before.choices != minimal.after.choices

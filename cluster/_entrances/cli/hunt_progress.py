@@ -11,19 +11,13 @@ from functools import partial
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._base.printable import printable
 from cluster._base.program import command_line
 from cluster._entrances.cli import hunt_coverage
-from cluster._entrances.cli.campaign_progress import (
-    ProgressPrinter,
-    coverage_lines,
-    determinism,
-    elapsed_text,
-    ended_task_lines,
-)
-from cluster._entrances.cli.campaign_shrinking import minimal_data, minimal_lines, size
+from cluster._entrances.cli.campaign_progress import coverage_lines, determinism, elapsed_text, ended_task_lines
+from cluster._entrances.cli.campaign_shrinking import minimal_data, minimal_lines, shrinking_status
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
 from cluster._entrances.cli.hunt_survival import Opening
+from cluster._entrances.cli.printer import Printer
 from cluster._entrances.cli.survive import describe
 from cluster._experiments.campaign.aimed_driver import AimedDriver
 from cluster._experiments.campaign.aimed_hunt import AimedHunt
@@ -63,11 +57,10 @@ def run(
     hunt.scope = replace(hunt.scope, notes=[*hunt.scope.notes, *notes])
     if survival is not None:
         printer.say(f"{describe(survival)}\n\nThe hunt goes on with faults that each seed draws.")
-    for line in _notes(hunt):  # before any time is spent, and again beside the verdict
-        printer.say(line)
+    printer.say(*note_lines(hunt))  # before any time is spent, and again beside the verdict
     hunt.on_finding, hunt.on_failure, hunt.on_tick = printer.finding, printer.note_guesses, printer.bar
     driver.on_searched, driver.on_chosen, driver.on_shrunk = printer.summary, printer.chosen, printer.shrunk
-    driver.on_smaller = lambda runs, smallest: printer.shrinking(runs, size(smallest))
+    driver.on_smaller = lambda runs, smallest: printer.status(shrinking_status(runs, smallest))
     driver.run()
     interrupted = hunt.statistics.interrupted
     if order.shrink and not interrupted and len(hunt.findings) > MOST_SHRUNK:
@@ -99,29 +92,24 @@ def _outcome(hunt: Hunt, survival: Survival | None) -> Outcome:
     return "violated" if survival.outcome == "down" else "unknown"
 
 
-class _Printer(ProgressPrinter):
+class _Printer(Printer):
     """With `brief`, the summary only counts the rare states of Capstan's own components that were not reached.
     With `of_manifests`, it speaks of these components at length only if a seed has found fault with them."""
 
     def __init__(self, hunt: Hunt, options: HuntOptions, *, brief: bool = False, of_manifests: bool = False) -> None:
-        super().__init__(hunt.statistics, options.campaign.replay, quiet=options.campaign.as_json)
+        super().__init__(quiet=options.campaign.as_json)
         self._hunt, self._seconds, self._brief = hunt, options.seconds, brief
-        self._of_manifests = of_manifests
+        self._replay, self._of_manifests = options.campaign.replay, of_manifests
         self._guessed: set[str] = set()
         self.survival: Survival | None = None
         self.coverage: Callable[[], dict[str, Any]] | None = None
         """This function returns what an aimed hunt has covered."""
 
-    def say(self, text: str) -> None:
-        self.clear()
-        if not self._quiet:
-            print("\n".join(map(printable, text.split("\n"))), file=self._out, flush=True)
-
     def bar(self) -> None:
-        tally = self.statistics
+        tally = self._hunt.statistics
         limit = f" of {elapsed_text(self._seconds)}" if self._seconds < math.inf else ""
         found = counted(len(self._hunt.findings), "finding")
-        self._draw(f"{elapsed_text(tally.seconds)}{limit}: {counted(tally.done, 'run')}, {tally.rate:.1f}/s, {found}")
+        self.status(f"{elapsed_text(tally.seconds)}{limit}: {counted(tally.done, 'run')}, {tally.rate:.1f}/s, {found}")
 
     def note_guesses(self, result: Result) -> None:
         """Says at once which images keep checks from judging, so that no time is spent on a search in vain."""
@@ -143,7 +131,7 @@ class _Printer(ProgressPrinter):
         has_found = bool(self._hunt.findings)
         if self.coverage is not None and not has_found:
             self.say("\n".join(hunt_coverage.coverage_lines(self.coverage())))
-        self.say("\n".join(_lines(self._hunt, self._replay, brief=self._brief, of_manifests=self._of_manifests)))
+        self.say(*_lines(self._hunt, self._replay, brief=self._brief, of_manifests=self._of_manifests))
         if self.coverage is not None and self._hunt.outcome == "holds":
             self.say("That is no proof: other orders exist, and a longer hunt with --for tries more of them.")
 
@@ -151,15 +139,14 @@ class _Printer(ProgressPrinter):
         self.say(f"\nshrinking {number} of {len(self._hunt.findings)}: {finding.kind}, seed {finding.first.seed}")
 
     def shrunk(self, minimal: Minimal) -> None:
-        for line in minimal_lines(minimal):
-            self.say(f"    {line}")
+        self.say(*(f"    {line}" for line in minimal_lines(minimal)))
         if minimal.walkthrough is not None and minimal.verdict is not None and minimal.walkthrough.steps:
-            self.say("\n".join(["", *minimal.walkthrough.lines(), f"VIOLATED: {minimal.verdict.reason}"]))
+            self.say("", *minimal.walkthrough.lines(), f"VIOLATED: {minimal.verdict.reason}")
             if not minimal.shrunk.failing.schedule:  # a file does not state one
                 self.say(f"see these steps in a browser: {command_line('ui', minimal.file)}")
 
 
-def _notes(hunt: Hunt) -> list[str]:
+def note_lines(hunt: Hunt) -> list[str]:
     return [f"note: {each}" for each in hunt.scope.notes]
 
 
@@ -173,7 +160,7 @@ def _lines(hunt: Hunt, replay: Callable[[int], str], *, brief: bool = False, of_
     lines = [_invariants_in_short(hunt)] if is_short else _search_lines(hunt, brief=brief)
     lines += untried_lines(hunt)
     lines += (f"lost: {line}" for line in tally.lost)
-    lines += _notes(hunt)
+    lines += note_lines(hunt)
     lines += ended_task_lines(tally)
     stopped = ", interrupted" if tally.interrupted else ""
     where = f"{elapsed_text(tally.seconds)} on {counted(tally.workers, 'worker')}{stopped}"
@@ -249,14 +236,8 @@ def _data(
     tally, seed, outcome = hunt.statistics, hunt.doubtful_seed, _outcome(hunt, survival)
     doubt = hunt.doubt if hunt.doubt or survival is None else headline(survival)
     findings = [
-        {
-            "kind": each.kind,
-            "runs": each.runs,
-            "seed": each.first.seed,
-            "reason": each.first.reason,
-            "replay": each.replay or options.replay(each.first.seed),
-            "shrunk": minimal_data(minimals.get(each.kind)),
-        }
+        finding_data(each, each.replay or options.replay(each.first.seed))
+        | {"shrunk": minimal_data(minimals.get(each.kind))}
         for each in hunt.findings.values()
     ]
     common = {name: value for name, value in tally.data().items() if name not in ("seeds", "checks", "failures")}
@@ -268,8 +249,21 @@ def _data(
         "notes": list(hunt.scope.notes),
         "runs": tally.done,
         "findings": findings,
+        **evidence_data(hunt, _UNTESTED_LISTED),
+    }
+
+
+def finding_data(finding: Finding, replay: str) -> dict[str, Any]:
+    """Returns what the JSON of a hunt says about a finding, in either world."""
+    first = finding.first
+    return {"kind": finding.kind, "runs": finding.runs, "seed": first.seed, "reason": first.reason, "replay": replay}
+
+
+def evidence_data(hunt: Hunt, most_untested: int | None = None) -> dict[str, Any]:
+    """Returns what the JSON of a hunt says about what was and was not tested, in either world."""
+    return {
         "checks": {name: {"asked": each.asked, "judged": each.judged} for name, each in hunt.checks.items()},
         "themes": dict(hunt.themes),
         "untriedThemes": hunt.untried_themes,
-        "untested": [{"seed": each.seed, "reason": each.reason} for each in hunt.untested[:_UNTESTED_LISTED]],
+        "untested": [{"seed": each.seed, "reason": each.reason} for each in hunt.untested[:most_untested]],
     }

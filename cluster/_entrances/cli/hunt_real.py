@@ -11,14 +11,22 @@ import yaml
 
 from cluster._base.errors import UsageError
 from cluster._base.overwriting import require_whole_folder
-from cluster._base.printable import printable
 from cluster._base.program import command_line
 from cluster._base.state_folder import RUNS
 from cluster._base.units import format_duration, parse_duration
 from cluster._entrances.cli.campaign import processes
-from cluster._entrances.cli.campaign_progress import ProgressPrinter, elapsed_text, outcomes_line
+from cluster._entrances.cli.campaign_progress import elapsed_text, outcomes_line
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
-from cluster._entrances.cli.hunt_progress import hits_line, judged_lines, untried_lines
+from cluster._entrances.cli.hunt_progress import (
+    evidence_data,
+    finding_data,
+    hits_line,
+    judged_lines,
+    note_lines,
+    untried_lines,
+)
+from cluster._entrances.cli.printer import Printer
+from cluster._experiments.campaign.driver import FOUND
 from cluster._experiments.campaign.real_shrink import Rate
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.seeds import parse as parse_seeds
@@ -41,7 +49,7 @@ from cluster._library.notices import notice
 from cluster._library.real_hunt import hunt as real
 from cluster._library.real_hunt import load
 from cluster._library.real_hunt.folder import HuntFolder
-from cluster._library.real_hunt.hunt import FOUND, Case, RealHunt, RealOptions
+from cluster._library.real_hunt.hunt import Case, RealHunt, RealOptions
 from cluster._library.real_hunt.repetition import repeat
 from cluster._world.proc.platform import require_linux
 
@@ -124,16 +132,16 @@ def run_seeds(scenario: Scenario, flags: dict[str, Any], *, as_json: bool) -> in
     seeds = parse_seeds(flags["seeds"] or "1", scenario.seed if flags["seed"] is None else flags["seed"])
     jobs, folder = _jobs(flags), _checked_folder(scenario, seeds, flags, flags["keep"] or flags["directory"], "seeds")
     warn_if_secret(scenario, folder.path)
+    printer = Printer(quiet=as_json)
 
     def show(result: Result) -> None:
         report = folder.record(real.name_of(result.seed)) / REPORT
-        print(printable(_result_line(result)) + f"\n    report: {report}" * report.exists(), flush=True)
+        printer.say(_result_line(result), *[f"    report: {report}"] * report.exists())
 
-    statistics = repeat(scenario, seeds, folder, jobs, flags["on"], (lambda result: None) if as_json else show)
+    statistics = repeat(scenario, seeds, folder, jobs, flags["on"], show)
+    printer.say(outcomes_line(statistics))
     if as_json:
         print(json.dumps({**statistics.data(), "folder": str(folder.path)}, indent=1))
-    else:
-        print(outcomes_line(statistics))
     return INTERRUPTED if statistics.interrupted else OF_OUTCOME[statistics.outcome]
 
 
@@ -163,9 +171,10 @@ def _jobs(flags: dict[str, Any]) -> int:
 
 def _carry_out(hunt: RealHunt, *, as_json: bool) -> int:
     warn_if_secret(hunt.scenario, hunt.folder.path)
-    printer = _Printer(hunt, quiet=as_json)
-    printer.say(_opening(hunt), *(f"note: {each}" for each in hunt.tally.scope.notes))
-    hunt.on_tick, hunt.on_result = printer.tick, lambda result: printer.say(_result_line(result))
+    printer, began = Printer(quiet=as_json), time.monotonic()
+    printer.say(_opening(hunt), *note_lines(hunt.tally))
+    hunt.on_tick = lambda running: printer.status(_status(time.monotonic() - began, running))
+    hunt.on_result = lambda result: printer.say(_result_line(result))
     hunt.on_searched = lambda: printer.say("", *_summary(hunt))
     hunt.on_chosen = lambda case: printer.say("", f"{case.kind}: seed {case.first.seed} is run again, and shrunk")
     hunt.on_shrunk = lambda case: printer.say(*(f"    {line}" for line in _shrunk(hunt, case)))
@@ -179,18 +188,8 @@ def _carry_out(hunt: RealHunt, *, as_json: bool) -> int:
     return INTERRUPTED if interrupted else OF_OUTCOME[hunt.tally.outcome]
 
 
-class _Printer(ProgressPrinter):
-    def __init__(self, hunt: RealHunt, *, quiet: bool) -> None:
-        super().__init__(hunt.tally.statistics, str, quiet=quiet)
-        self._began = time.monotonic()
-
-    def say(self, *lines: str) -> None:
-        self.clear()
-        if not self._quiet and lines:
-            print(*map(printable, lines), sep="\n", file=self._out, flush=True)
-
-    def tick(self, running: int) -> None:
-        self._draw(f"{elapsed_text(time.monotonic() - self._began)}: {counted(running, 'run')} under way")
+def _status(seconds: float, running: int) -> str:
+    return f"{elapsed_text(seconds)}: {counted(running, 'run')} under way"
 
 
 def _result_line(result: Result) -> str:
@@ -263,15 +262,8 @@ def _data(hunt: RealHunt) -> dict[str, Any]:
         return {"file": str(file), "faults": hunt.size(rate.plan), "violated": len(rate.failed), "runs": rate.runs}
 
     findings = [
-        {
-            "kind": each.kind,
-            "runs": tally.findings[each.kind].runs,
-            "seed": each.first.seed,
-            "reason": each.first.reason,
-            "replay": command_line("run", each.place / FOUND),
-            "again": rated(each.again, each.place / FOUND),
-            "shrunk": rated(each.minimal, each.place / MINIMAL),
-        }
+        finding_data(tally.findings[each.kind], command_line("run", each.place / FOUND))
+        | {"again": rated(each.again, each.place / FOUND), "shrunk": rated(each.minimal, each.place / MINIMAL)}
         for each in hunt.cases.values()
     ]
     common = {name: statistics.data()[name] for name in ("outcomes", "strikes", "operations", "workers", "interrupted")}
@@ -285,8 +277,5 @@ def _data(hunt: RealHunt) -> dict[str, Any]:
         "leftOut": hunt.left_out,
         "seconds": {"real": statistics.seconds, "runs": statistics.cpu, "timelines": statistics.virtual},
         "findings": findings,
-        "checks": {name: {"asked": each.asked, "judged": each.judged} for name, each in tally.checks.items()},
-        "themes": dict(tally.themes),
-        "untriedThemes": tally.untried_themes,
-        "untested": [{"seed": each.seed, "reason": each.reason} for each in tally.untested],
+        **evidence_data(tally),
     }

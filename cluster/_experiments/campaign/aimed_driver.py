@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from cluster._experiments.campaign import aimed_job, artifacts
 from cluster._experiments.campaign.aimed_hunt import AimedHunt, trial_of
-from cluster._experiments.campaign.driver import HuntDriver, HuntOptions, job_of
+from cluster._experiments.campaign.driver import FOUND, HuntDriver, HuntOptions, job_of
 from cluster._experiments.campaign.hunt import Finding
 from cluster._experiments.campaign.job import Job
 from cluster._experiments.campaign.pool import Executor
@@ -16,8 +16,6 @@ from cluster._experiments.scenario.own_client import program_words
 from cluster._experiments.scenario.writer import dump
 from cluster._experiments.search.attempts import Trace
 from cluster._experiments.search.shrinking import ChoiceShrinker, OutOfTime
-
-FOUND = "found.yaml"
 
 
 class AimedDriver(HuntDriver):

@@ -31,6 +31,8 @@ from cluster._experiments.scenario.model import Scenario
 
 MOST_SHRUNK = 10
 """A hunt shrinks this many of its findings."""
+FOUND = "found.yaml"
+"""The name of a finding's scenario as it was found, before shrinking."""
 
 
 @dataclass(frozen=True, slots=True)

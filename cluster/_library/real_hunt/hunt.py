@@ -10,7 +10,7 @@ from pathlib import Path
 from cluster._base.inputs import Inputs
 from cluster._base.printable import printable
 from cluster._experiments.campaign.artifacts import MOST
-from cluster._experiments.campaign.driver import MOST_SHRUNK, folder_name
+from cluster._experiments.campaign.driver import FOUND, MOST_SHRUNK, folder_name
 from cluster._experiments.campaign.hunt import Hunt
 from cluster._experiments.campaign.real_shrink import OutOfTime, Rate, RealShrinker
 from cluster._experiments.campaign.result import Result
@@ -33,7 +33,6 @@ from cluster._library.notices import notice
 from cluster._library.real_hunt.folder import HuntFolder, Progress
 from cluster._library.real_hunt.player import Order, Player, open_player
 
-FOUND = "found.yaml"
 _MOST_IN_VAIN = 5
 """The search ends after so many runs in a row have tested nothing, as when the disk has filled."""
 
