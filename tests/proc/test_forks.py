@@ -19,6 +19,7 @@ pytestmark = pytest.mark.proc
         "lab grade ada bo --lab 1 --key key --jobs 2",
         "lab check ada --jobs 2",
         "zoo --scenario names --seeds 2 --jobs 2",
+        "failures link disk --masters 1 --for 5s --jobs 2",
     ],
 )
 def test_python_has_no_warning_for_it(line, tmp_path):

@@ -32,7 +32,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.zoo", description=__doc__)
     parser.add_argument("--seeds", default="0:100", help="FROM:TO, or a number of seeds")
     names = {"nargs": "*", "choices": [*SCENARIOS, []], "metavar": "NAME"}
-    parser.add_argument("--scenario", "--story", dest="scenarios", help="only these scenarios", **names)
+    parser.add_argument("--scenario", dest="scenarios", help="only these scenarios", **names)
     parser.add_argument("--jobs", type=int, default=1)
     options = parser.parse_args()
     low, _, high = options.seeds.rpartition(":")

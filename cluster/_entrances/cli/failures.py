@@ -1,10 +1,7 @@
 """failures: computes the table of failure modes, prints it, and writes its page."""
 
-import multiprocessing
 import os
-import signal
 from collections.abc import Sequence
-from concurrent.futures import ProcessPoolExecutor
 from dataclasses import asdict
 from pathlib import Path
 
@@ -12,11 +9,11 @@ import click
 
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
-from cluster._base.lifeline import end_with_pool_owner
 from cluster._base.overwriting import require_room
 from cluster._base.state_folder import FAILURES, make_output_folder
 from cluster._base.units import parse_duration
 from cluster._entrances.cli import output as out
+from cluster._entrances.cli.process_pool import process_pool
 from cluster._entrances.cli.progress import progress
 from cluster._experiments.execution.run_directory import is_own_page
 from cluster._experiments.failures.functions import FUNCTIONS
@@ -72,19 +69,8 @@ def failures_command(
     print(f"page: {page}")
 
 
-def _prepare_worker() -> None:
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
-    end_with_pool_owner()
-
-
 def _compute(settings: Settings, chosen: Sequence[Case], jobs: int) -> list[Row]:
-    spawn = multiprocessing.get_context("spawn")
-    with ProcessPoolExecutor(jobs, spawn, _prepare_worker) as pool:
-        try:
-            rows = [pool.submit(measure, settings, case) for case in chosen]
-            with progress(lambda: f"{sum(row.done() for row in rows)} of {len(rows)} rows"):
-                return [row.result() for row in rows]
-        except BaseException:
-            for worker in multiprocessing.active_children():
-                worker.kill()
-            raise
+    with process_pool(jobs) as pool:
+        rows = [pool.submit(measure, settings, case) for case in chosen]
+        with progress(lambda: f"{sum(row.done() for row in rows)} of {len(rows)} rows"):
+            return [row.result() for row in rows]

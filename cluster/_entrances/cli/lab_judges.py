@@ -1,16 +1,13 @@
 """The two ways to grade the hand-ins of a class: solutions of a lab side by side, and programs one after the other."""
 
-import multiprocessing
 import os
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import ProcessPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 
 from cluster._base.errors import UsageError
-from cluster._base.lifeline import end_with_pool_owner
 from cluster._course.labs.definition import Lab
 from cluster._course.labs.grading import Grade, hidden_seeds, ungraded
 from cluster._course.labs.handins.exports import HandIn
@@ -21,8 +18,7 @@ from cluster._course.labs.process.parallel import become_worker, usable_cores
 from cluster._course.labs.submission import Submission, grade_submission
 from cluster._course.maelstrom.challenges import Challenge
 from cluster._course.maelstrom.grading import grade_challenge, lab_of
-from cluster._world.proc.platform import can_fork_safely
-from cluster._world.proc.supervisor.os_process import die_with
+from cluster._entrances.cli.process_pool import pool_context, process_pool
 
 
 @contextmanager
@@ -37,26 +33,14 @@ def lab_judge(lab: Lab, key: bytes, wrap: Sequence[str], rubric: str, jobs: int 
     if jobs <= 1:
         yield lambda _, submission, student: work_for(submission, student)
         return
-    context = multiprocessing.get_context("fork" if can_fork_safely() else "spawn")
-    places = context.SimpleQueue()
+    places = pool_context().SimpleQueue()
     for number in range(jobs):
         places.put(number)
-    pool = ProcessPoolExecutor(jobs, context, _prepare_worker, (os.getpid(), places.get, jobs))
-    try:
+    with process_pool(jobs, partial(_prepare_worker, places.get, jobs)) as pool:
         yield lambda _, submission, student: pool.submit(_in_worker, work_for(submission, student)).result
-    except BaseException:
-        for worker in multiprocessing.active_children():
-            worker.terminate()
-        raise
-    finally:
-        pool.shutdown(cancel_futures=True)
 
 
-def _prepare_worker(command: int, own_number: Callable[[], int], jobs: int) -> None:
-    if can_fork_safely():
-        die_with(command)  # it forks the solutions' processes, so it should have no thread
-    else:
-        end_with_pool_owner()
+def _prepare_worker(own_number: Callable[[], int], jobs: int) -> None:
     become_worker(own_number(), jobs, lambda *_: sys.exit())
 
 

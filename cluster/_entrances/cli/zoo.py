@@ -6,10 +6,8 @@ The bugs are in the tests (tests/zoo) and are loaded by name, so that the instal
 import difflib
 import importlib
 import importlib.util
-import multiprocessing
-import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from concurrent.futures import Future, ProcessPoolExecutor, as_completed
+from concurrent.futures import Future, as_completed
 from dataclasses import dataclass
 from typing import Any
 
@@ -17,11 +15,11 @@ import click
 
 from cluster._base.errors import UsageError
 from cluster._base.libraries import install_command
-from cluster._base.lifeline import end_with_pool_owner
 from cluster._base.program import program
 from cluster._entrances.cli import output as out
+from cluster._entrances.cli.printer import Printer
+from cluster._entrances.cli.process_pool import process_pool
 from cluster._experiments.campaign.seeds import parse as parse_seeds
-from cluster._world.proc.platform import can_fork_safely
 
 COMPONENTS = ("store", "apiserver", "controllers", "scheduler", "kubelet", "proxy", "federation")
 COLUMNS = ("BUG", "COMPONENT", "CHECK", "FOUND", "SEEDS", "REPLAY")
@@ -75,7 +73,6 @@ def _seeds(_: click.Context, parameter: click.Parameter, value: str) -> range:
 @click.option("--jobs", type=click.IntRange(min=1), default=1, help="Processes that work in parallel.")
 @click.option("--component", type=click.Choice(COMPONENTS), multiple=True, help="Only bugs of these components.")
 @click.option("--scenario", "scenarios", multiple=True, help="Plant no bug: run this scenario with all --seeds.")
-@click.option("--story", "earlier_name", multiple=True, hidden=True)
 @click.option("--list", "listed", is_flag=True, help="List the bugs.")
 @out.as_json
 def zoo_command(names: Sequence[str], seeds: range, jobs: int, output: str, **chosen: Any) -> int:
@@ -83,7 +80,7 @@ def zoo_command(names: Sequence[str], seeds: range, jobs: int, output: str, **ch
 
     The same runs without a bug must pass all checks. Exit status: 0 if they do and every bug is found, else 1."""
     found = load_seeded_bugs()
-    if scenarios := (*chosen["scenarios"], *chosen["earlier_name"]):
+    if scenarios := chosen["scenarios"]:
         names = [_check_name(name, found.scenarios, "scenario") for name in scenarios]
         return _check_healthy(names, seeds, (jobs, output))
     bugs = [found.bugs[_check_name(name, found.bugs, "planted bug")] for name in names] or list(found.bugs.values())
@@ -122,14 +119,15 @@ def _about(bug: Any) -> dict[str, Any]:
 def _search(found: SeededBugs, bugs: Sequence[Any], seeds: range, how: tuple[int, str]) -> int:
     jobs, output = how
     results: dict[str, Any] = {}
+    printer = Printer()
     for bug, result in _in_parallel(jobs, _search_one, [(bug.name, seeds) for bug in bugs], bugs):
         results[bug.name] = result
-        _progress(f"{len(results)} of {len(bugs)} bugs")
+        printer.status(f"{len(results)} of {len(bugs)} bugs")
         if output != "json":
-            _progress("")
-            print(_result_line(bug, result), flush=True)
+            printer.say(_result_line(bug, result))
             if len(bugs) == 1:
                 _print_explanation(bug, result)
+    printer.clear()
     places = sorted({(bug.scenario, results[bug.name].seed) for bug in bugs if _caught(results[bug.name])})
     violations = _healthy(places, jobs)
     missed = [bug.name for bug in bugs if not _caught(results[bug.name])]
@@ -219,12 +217,12 @@ def _check_healthy(names: Sequence[str], seeds: range, how: tuple[int, str]) -> 
 
 
 def _healthy(places: Sequence[tuple[str, int]], jobs: int) -> list[Any]:
-    violations = []
+    violations, printer = [], Printer()
     for count, (_, result) in enumerate(_in_parallel(jobs, _healthy_one, places, places), 1):
-        _progress(f"{count} of {len(places)} runs without a bug")
+        printer.status(f"{count} of {len(places)} runs without a bug")
         if result is not None:
             violations.append(result)
-    _progress("")
+    printer.clear()
     return sorted(violations, key=lambda each: (each.scenario, each.seed))
 
 
@@ -253,14 +251,7 @@ def _in_parallel(
         for thing, given in pairs:
             yield thing, work(*given)
         return
-    context = multiprocessing.get_context("fork" if can_fork_safely() else "spawn")
-    with ProcessPoolExecutor(jobs, context, initializer=end_with_pool_owner) as pool:
+    with process_pool(jobs) as pool:
         futures: dict[Future[Any], Any] = {pool.submit(work, *given): thing for thing, given in pairs}
         for future in as_completed(futures):
             yield futures[future], future.result()
-
-
-def _progress(text: str) -> None:
-    """Show the progress in one line, on a terminal only."""
-    if sys.stderr.isatty():
-        print(f"\r\x1b[K{text}", end="", file=sys.stderr, flush=True)

@@ -50,7 +50,7 @@ def test_exit_status_when_a_bug_is_not_found(
 
 
 def test_a_scenario_without_a_bug(capsys: pytest.CaptureFixture[str]) -> None:
-    status, text, _ = run_zoo(capsys, "--story", "names", "--seeds", "2")
+    status, text, _ = run_zoo(capsys, "--scenario", "names", "--seeds", "2")
     assert (status, text) == (0, "2 runs without a bug, 0 with a violation\n")
 
 
