@@ -96,10 +96,10 @@ class MemberWorld:
         answer = await self.whole.call(op, **fields)
         if op != "status":
             return answer
-        held = self._own_rules(answer.get("held", []))
+        held = self._own_rules(answer["held"])
         held = [{**fault, "hosts": [self._inward(name) for name in fault["hosts"]]} for fault in held]
-        off = {"off": list(map(self._inward, answer["off"]))} if "off" in answer else {}
-        return {**answer, "rules": self._own_rules(answer["rules"]), "held": held, **off}
+        off = list(map(self._inward, answer["off"]))
+        return {**answer, "rules": self._own_rules(answer["rules"]), "held": held, "off": off}
 
     def _own_rules(self, rules: list[dict[str, Any]]) -> list[dict[str, Any]]:
         return [

@@ -209,7 +209,7 @@ def test_a_whole_cluster_that_is_paused_is_resumed_by_its_name(hub):
     states = {"store-0": "running", "east.store-0": "stopped", "east.kubelet-0": "stopped"}
     states |= {"west.store-0": "stopped", "west.kubelet-0": "running"}
     hosts = {name: {"state": state, "machine": name} for name, state in states.items()}
-    [found] = stopped_hosts(hub, {"hosts": hosts})
+    [found] = stopped_hosts(hub, {"hosts": hosts, "off": []})
     assert found.remedy == suggest(hub, "resume cluster:east west.store-0")
 
 

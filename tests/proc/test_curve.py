@@ -232,7 +232,9 @@ def test_a_request_is_deferred_while_a_newer_list_is_on_its_way(tmp_path: Path) 
         network = NetworkState(near, on_end=lambda: None)
         orders: dict[str, Any] = {"name": "a", "machine": "left", "epoch": 0.0, "page": str(page), "version": 0}
         peers = {"a": ["left", "127.0.0.1", free_ports(1)[0], mine.public]}
-        network.configure({**orders, "lamport": 0, "rules": [], "skew": [0.0, 1.0, 0.0], "peers": peers})
+        network.configure(
+            {**orders, "lamport": 0, "rules": [], "closed_ports": [], "skew": [0.0, 1.0, 0.0], "peers": peers}
+        )
         auth, book = CurveAuth(), Journal(tmp_path / "a.1")
         bus = ZmqBus(auth, BusOptions("a", 1, "seed", mine), network, book)
         network.attach(asyncio.get_running_loop())

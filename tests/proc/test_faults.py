@@ -255,7 +255,7 @@ class LoneHost:
         self.network.configure(
             {"name": "a", "machine": "left", "epoch": 0.0, "page": str(page), "version": 0, "lamport": 0}
             | {"peers": {"a": ["left", "127.0.0.1", 0], "b": ["right", "127.0.0.1", 9]}, "rules": []}
-            | {"skew": [0.0, 1.0, 0.0]}
+            | {"skew": [0.0, 1.0, 0.0], "closed_ports": []}
         )
         self.network.time = itertools.count(1).__next__
         self.journal, self.gate = Journal(self.path), CurveAuth()

@@ -135,8 +135,6 @@ class HostCommand:
             found = [await self._resolve(running, t, hosts) for t in targets if t not in of_pods]
             notes = {name: text for names, text in found for name in names}
             _warn_of_abrupt_ends(running, fields, list(notes), hosts)
-            if lasting and found:
-                await faults.check_can_expire(running.world)
             if of_pods:
                 await self._act_on_pods(
                     running, of_pods, {**more, **({"containers": containers} if containers else {})}
@@ -263,8 +261,6 @@ class HostCommand:
 async def _still_on(running: RunningCluster, machines: Sequence[str], alive: Sequence[str]) -> list[str]:
     """Returns the machines that have power. One whose hosts were all killed still runs its containers."""
     status = await running.world.call("status")
-    if "held" not in status:  # an earlier release has started the cluster
-        return list(alive)
     off = {name for row in status["held"] if spec_of(row).holds == "off" for name in row["src"]}
     return [name for name in machines if name in alive or name not in off]
 

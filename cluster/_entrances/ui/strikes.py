@@ -236,8 +236,8 @@ def _held(row: Mapping[str, Any]) -> Fault:
 
 
 def _unheld(status: Status, clicked: Sequence[str]) -> list[Fault]:
-    """Returns the hosts that have ended by themselves, and what a supervisor of an earlier release does not list."""
-    known = {*clicked, *(name for row in status.get("held", ()) for name in (*row["hosts"], *row["src"]))}
+    """Returns the hosts that have ended by themselves, and the wrong clocks that no listed fault explains."""
+    known = {*clicked, *(name for row in status["held"] for name in (*row["hosts"], *row["src"]))}
     known.update(status.get("restarting", ()))  # these show the effect of a fault, and are none
     states = {name: STATES.get(host["state"], "down") for name, host in status["hosts"].items() if name not in known}
     faults = [

@@ -22,11 +22,6 @@ UNDO_TIMEOUT = 30.0
 _numbers = itertools.count(1)
 
 
-async def keeps_list(world: World) -> bool:
-    """The supervisor of a cluster that an earlier release has started lists only rules."""
-    return bool((await world.call("ping")).get("holds"))
-
-
 async def undo(result: ActionResult) -> None:
     """Undoes a fault, unless that has been done. If it fails, it can be tried again."""
     if result.undo is not None:
@@ -50,9 +45,9 @@ class NamedFaults:
         self._world = world
 
     async def carry_out(self, action: ActionContext, act: Act) -> ActionResult:
-        answer = await self._world.call("ping") if _gets_name(action.step) else {}
-        if not answer.get("holds"):  # see `keeps_list`
+        if not _gets_name(action.step):
             return await act()
+        answer = await self._world.call("ping")
         key = f"{self._world.time():.6f}-{next(_numbers)}"  # the time tells the faults of two programs apart
         if "begun" in answer:  # but a simulated cluster's time may stand still
             key += f"-{answer['begun']}"

@@ -99,8 +99,7 @@ def check_faults(where: Path, status: Status) -> Iterator[Finding]:
 def stopped_hosts(where: Path, status: Status) -> Iterator[Finding]:
     """Yields the machines that are off and the hosts that are killed or paused, each with its remedy."""
     on = {host["machine"] for host in status["hosts"].values() if host["state"] != "dead"}
-    if "off" in status:  # the supervisor of an earlier release does not say it
-        on |= {host["machine"] for host in status["hosts"].values()} - set(status["off"])
+    on |= {host["machine"] for host in status["hosts"].values()} - set(status["off"])
     hosts = {name: host for name, host in status["hosts"].items() if host["machine"] in on}
     hosts = {name: host for name, host in hosts.items() if name not in status.get("restarting", ())}
     if off := sorted({host["machine"] for host in status["hosts"].values()} - on):

@@ -23,7 +23,7 @@ _TIMEOUTS = ("lease-lost", "raft-timeout", "raft-lost-quorum", "node-marked-unkn
 def check_starvation(where: Path, status: Mapping[str, Any]) -> Iterator[Finding]:
     """Reading all reasons would double the time of `status`, so two cheap signs have to be there first."""
     layout, since = Layout.of(where), max(status["now"] - RECENT, status["started"])
-    if (status.get("last_starved") or 0.0) < since:  # the supervisor of an earlier release does not measure
+    if (status.get("last_starved") or 0.0) < since:  # a simulated cluster does not measure
         return
     hosts = (host for host in hosts_in(layout.reasons) if not split(host)[1].startswith(("kubelet-", "proxy-")))
     if all(last_mention(layout.reasons, host, _TIMEOUTS) < since for host in hosts):

@@ -227,7 +227,7 @@ async def on_cluster(
     drive: Drive = Runner.run,
 ) -> Run:
     """Runs a scenario in the cluster that is up in `where`. The supervisor puts it back, even after SIGKILL."""
-    from cluster._library.injection.custody import SharedCustody, knows_owners
+    from cluster._library.injection.custody import SharedCustody
     from cluster._library.lifecycle.boot import (  # a slow import that simulated runs do without
         folders,
         member_environments,
@@ -242,12 +242,11 @@ async def on_cluster(
         runner = Runner(world, scenario, seed, there, on_progress)  # first: a run that is refused heals nothing
         runner.context.in_gym_round = hides_faults(where)
         await world.call("leash", end="heal")
-        if await knows_owners(world):
-            await world.call("own", borrows=True)
-            runner.context.custody = SharedCustody(world)
-            if not runner.context.in_gym_round:
-                status = await world.status()
-                runner.context.earlier_faults = [*map(label, beside_hosts(status)), *choices_beside_hosts(status)]
+        await world.call("own", borrows=True)
+        runner.context.custody = SharedCustody(world)
+        if not runner.context.in_gym_round:
+            status = await world.status()
+            runner.context.earlier_faults = [*map(label, beside_hosts(status)), *choices_beside_hosts(status)]
         run = await carry_out(runner, drive)
         await world.call("leash", end="")
         return run

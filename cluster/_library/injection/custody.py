@@ -23,11 +23,6 @@ from cluster._world.held_faults.owners import as_run
 from cluster._world.interface import World
 
 
-async def knows_owners(world: World) -> bool:
-    """The supervisor of a cluster that an earlier release has started does not know whose a fault is."""
-    return bool((await world.call("ping")).get("owners"))
-
-
 class SharedCustody(NamedFaults):
     """The `Custody` of a cluster that is up. With `attends`, this program undoes a fault when another heals it."""
 
@@ -100,9 +95,6 @@ async def as_own_run(world: World, *, borrows: bool = False) -> AsyncIterator[Sh
 
     If it `borrows`, the faults of others that it has overruled are in force again at its end."""
     custody = SharedCustody(world)
-    if not await knows_owners(world):
-        yield custody
-        return
     with as_run(uuid.uuid4().hex):
         await world.call("own", borrows=borrows)
         try:

@@ -13,7 +13,7 @@ from cluster._base.name_ranges import listed
 from cluster._base.units import format_duration
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.cordons import lift
-from cluster._experiments.execution.named_faults import UNDO_TIMEOUT, keeps_list
+from cluster._experiments.execution.named_faults import UNDO_TIMEOUT
 from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._library.connection.cluster_folder import hides_faults
 from cluster._library.connection.context import LiveContext
@@ -29,12 +29,6 @@ def joint_id(result: ActionResult) -> str:
     """Returns the ID for a lasting fault that is just several rules, such as f1-f5, or "" for any other."""
     is_several = len(result.rules) > 1 and result.undo is not None and not result.id
     return f"{result.rules[0]}-{result.rules[-1]}" if is_several else ""
-
-
-async def check_can_expire(world: World) -> None:
-    """Raises UsageError if nothing would end a fault of hosts after the command has returned."""
-    if not await keeps_list(world):
-        raise UsageError("an earlier release has started this cluster", place="--for", remedy="run `down`, then `up`")
 
 
 def lasts_no_time(option: str) -> UsageError:

@@ -26,7 +26,7 @@ async def _heal_orphans(where: Path) -> None:
     errors = []
     async with RunningCluster.at(where, observer=True) as running:
         orphans = orphans_in(await running.world.status())
-        due = [row for row in orphans if row.get("due", True)]  # the supervisor of an earlier release does not say
+        due = [row for row in orphans if row.get("due")]
         for row in due:
             try:
                 await heal_row(running, row)

@@ -87,8 +87,8 @@ async def wait_started(running: RunningCluster, names: Sequence[str]) -> None:
     end = time.monotonic() + START_LIMIT
     for delay in LOOKS.delays():
         known = await running.world.call("hosts")
-        # The supervisor of an earlier release does not say how far they are. Simulated hosts start at once.
-        hosts = {name: known[name] for name in names if "reached" in known.get(name, {})}
+        hosts = {name: known[name] for name in names if name in known}
+        # Simulated hosts start at once, and report no steps.
         late = [
             name
             for name, host in hosts.items()

@@ -18,8 +18,6 @@ from cluster._world.program_exit import is_static_pod
 
 UNDO_TIMEOUT = 35.0
 """Seconds in which a client has to undo its fault."""
-ABILITIES = {"holds": True, "owners": True}
-"""A part of the answer to `ping`, which the supervisors of earlier releases lack."""
 
 Request = Mapping[str, Any]
 Operation = Callable[[Client, Request], Awaitable[Any]]

@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 FORK_SERVER, SUPERVISOR = "fork-server", "supervisor"
 SPAWNED = f"{__package__}.spawned"
 """The module that each process of a cluster runs where none is forked."""
-_PROGRAMS = {str(__package__).encode(), b"cluster.world.proc"}
-"""The module that a cluster's first process runs. The second is that of a cluster which an earlier release started."""
+_PROGRAM = str(__package__).encode()
+"""The module that a cluster's first process runs."""
 _DELETED = " (deleted)"
 
 
@@ -94,7 +94,7 @@ def _named_roots(wanted: str | None) -> Iterator[RootProcess]:
             name = Path(f"/proc/{pid}/comm").read_text(errors="replace").strip()
             if name not in (FORK_SERVER, SUPERVISOR):
                 continue
-            ours = not _PROGRAMS.isdisjoint(Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0"))
+            ours = _PROGRAM in Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0")
             # In another container the same path is another folder.
             if ours and os.path.samefile(f"/proc/{pid}/root", "/"):
                 if wanted or os.stat(f"/proc/{pid}/cwd").st_uid == os.geteuid():

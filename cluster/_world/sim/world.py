@@ -24,7 +24,7 @@ from cluster._world.cpu.machine import MachineCpu
 from cluster._world.faults import Rule
 from cluster._world.held_faults.machines import Machines, Work
 from cluster._world.held_faults.owners import Client, Sender, origin
-from cluster._world.held_faults.service import ABILITIES, HeldFaults
+from cluster._world.held_faults.service import HeldFaults
 from cluster._world.host import VOLATILE, Address, Component, Disk, Host, LogPart, Processes
 from cluster._world.interface import HostStatus, Spec, require_down, resolve
 from cluster._world.journal import JOURNAL_SPOOLING, SEND, Record, latest_peer
@@ -356,7 +356,7 @@ class SimWorld:
 
     async def call(self, op: str, **fields: Any) -> Any:
         if op == "ping":
-            return ABILITIES
+            return {}
         if op == "status":
             return {**self.held.status(), "off": self.machines_off()}
         return await self.held.operations[op](self._user, {**fields, **origin()})

@@ -25,7 +25,7 @@ class Supervisor:
         if op == "attend" and fields["error"]:
             self.errors.append(fields["error"])
             raise ConnectionError
-        answers = {"ping": {"holds": True}, "keep": "h1", "status": {"rules": [], "held": [{"id": "h1", "parts": []}]}}
+        answers = {"ping": {}, "keep": "h1", "status": {"rules": [], "held": [{"id": "h1", "parts": []}]}}
         return answers.get(op)
 
     def time(self):

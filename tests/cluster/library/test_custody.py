@@ -19,7 +19,7 @@ def test_a_cordon_is_undone_at_once_if_the_interruption_comes_while_it_is_listed
         if operation == "keep" and not fields.get("unfinished"):
             raise asyncio.CancelledError
         done.append(operation)
-        return {"holds": True} if operation == "ping" else "h1"
+        return {} if operation == "ping" else "h1"
 
     async def uncordon():
         done.append("uncordon")

@@ -138,8 +138,8 @@ async def _paused_without_kubelet(act: ActionContext, workers: Sequence[str]) ->
 
 
 async def with_power(act: ActionContext, machines: Sequence[str]) -> list[str]:
-    """Returns those of the machines that have power. An earlier release's supervisor does not tell, and none counts."""
-    off = (await act.context.world.call("status")).get("off", machines) if machines else ()
+    """Returns those of the machines that have power."""
+    off = (await act.context.world.call("status"))["off"] if machines else ()
     return [machine for machine in machines if machine not in off]
 
 

@@ -67,8 +67,8 @@ class WorkloadRunner:
         if self.context.environment.spec is not None:
             machines = (await self.context.machines()).items()
             down = [name for name, hosts in machines if all(host.state == "down" for host in hosts.values())]
-            # A killed worker keeps its power and its containers. An earlier release's supervisor does not tell which.
-            off = (await self.context.world.call("status")).get("off", down) if down else ()
+            # A killed worker keeps its power and its containers.
+            off = (await self.context.world.call("status"))["off"] if down else ()
             self.context.switch([name for name in down if name in off], on=False)
         for index, (workload, type) in enumerate(zip(self.context.scenario.workloads, self._types, strict=True)):
             context = self.context.in_cluster(workload.cluster)

@@ -17,7 +17,6 @@ from cluster._library.simulation.client.disk import RemoteDisk
 from cluster._library.simulation.client.link import CALL, Call, Link, open_call
 from cluster._library.simulation.client.user_requests import USER_HOSTS, UserRequests
 from cluster._library.simulation.files import NEEDS_PROCESSES, seconds_text
-from cluster._library.simulation.input_log import CHOOSE, PLAY
 from cluster._world.held_faults.owners import origin
 from cluster._world.host import Address, Disk, Envelope, Host, Refusal
 from cluster._world.journal import Record
@@ -26,7 +25,6 @@ from cluster._world.proc.remote_world import RemoteWorld
 from cluster._world.proc.remove_tree import remove_tree
 from cluster._world.proc.supervisor.control_protocol import MAX_CONTROL, Message
 
-_ONLY_SIMULATED = frozenset({"choices", "time-before", "trace", "replace-disks", "files", "read", CHOOSE, PLAY})
 _MOST_DISK_BYTES = MAX_CONTROL - (1 << 20)
 """A new disk is one input of the simulation, and has to fit into one message with the names of its files."""
 
@@ -65,16 +63,7 @@ class SimulatedWorld(RemoteWorld):
         self.link.close()
 
     async def call(self, op: str, **fields: Any) -> Any:
-        try:
-            return await self.link.call(op, **(fields | dict(origin())))
-        except UsageError as error:
-            # A server takes every operation that it does not know for one of real processes.
-            if op not in _ONLY_SIMULATED or error.remedy != NEEDS_PROCESSES:
-                raise
-            root = self.layout.root
-            remedy = f"`{cluster_command(root, 'down')}`, and then `{cluster_command(root, 'up', '--world', 'sim')}`"
-            text = "an earlier release of Capstan runs this cluster, and cannot do that"
-            raise UsageError(text, place=root.name, remedy=remedy, status=1) from None
+        return await self.link.call(op, **(fields | dict(origin())))
 
     def is_connected(self) -> bool:
         return not self.link.is_lost

@@ -34,7 +34,6 @@ from cluster._library.simulation.server.steps import REACTION, SECONDS, Step
 from cluster._library.simulation.server.taps import Taps
 from cluster._library.simulation.server.timeline import Timeline
 from cluster._world.choices import Choice
-from cluster._world.held_faults.service import ABILITIES
 from cluster._world.journal import Record
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc.layout import Layout
@@ -230,7 +229,7 @@ class ControlServer:
 
     def _ping(self, connection: Connection, message: Message) -> Message:
         facts = {"begun": self.simulation.world.held.record.begun, "journal_error": self._journal_error()}
-        return {**self.state(), **ABILITIES, **facts}
+        return {**self.state(), **facts}
 
     def _journal_error(self) -> Message | None:
         lost = self._timeline.recorder.error
@@ -240,7 +239,6 @@ class ControlServer:
         self._timeline.flush()
         return {
             **status.status(self.simulation),
-            **ABILITIES,
             "simulation": self._time(connection, message),
             "pid": os.getpid(),
             "started": self._owner.facts()["started"],

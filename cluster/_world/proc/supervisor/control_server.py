@@ -42,7 +42,6 @@ from typing import Any, NoReturn
 
 from cluster._base.errors import UsageError
 from cluster._world.held_faults.owners import Client
-from cluster._world.held_faults.service import ABILITIES
 from cluster._world.interface import require_down
 from cluster._world.message_filter import MessageFilter
 from cluster._world.proc import disk_swap
@@ -257,7 +256,7 @@ class ControlServer:
     async def _ping(self, connection: Connection, message: Message) -> Message:
         s = self.supervisor
         facts = {"pid": os.getpid(), "fork_server": os.getppid(), "time": s.time(), "epoch": s.time.epoch}
-        return {**facts, "journal_error": s.journal_error, **ABILITIES}
+        return {**facts, "journal_error": s.journal_error}
 
     async def _status(self, connection: Connection, message: Message) -> Message:
         s = self.supervisor

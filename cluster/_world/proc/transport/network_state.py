@@ -180,7 +180,7 @@ class NetworkState:
         self.cell = VersionPage(Path(settings["page"])).cell
         self.lamport = settings["lamport"]
         self._apply({"op": "peers", "set": settings["peers"], "gone": []})
-        self.closed_ports = set(settings.get("closed_ports", ()))  # an earlier release's supervisor sends none
+        self.closed_ports = set(settings["closed_ports"])
         self._set_taps(settings.get("taps", {}))
         self.disabled.update(settings.get("disabled", ()))
         self.skew = tuple(settings["skew"])

@@ -46,9 +46,11 @@ class RecordingWorld:
     def note_fault(self, event, data):
         pass
 
-    async def call(self, op: str) -> Mapping[str, Any]:
-        if op == "ping":
-            return {}  # it keeps no record of faults
+    async def call(self, op: str, **fields: Any) -> Any:
+        if op in ("ping", "end"):
+            return {}
+        if op == "keep":
+            return "h1"
         assert op == "hosts"
         return {name: {"machine": machine, "state": self.states[name]} for name, machine in self.hosts.items()}
 

@@ -48,7 +48,7 @@ def test_status_has_the_masters_the_packs_and_the_hosts_that_do_not_run():
 def test_a_problem_of_many_hosts_is_one_finding_with_a_command_for_all():
     crashed, paused = [f"kubelet-{i}" for i in range(250)], [f"proxy-{i}" for i in range(100)]
     known = {host["name"]: host for host in hosts(300, signal_9=crashed, exit_1=["store-0"], stopped=paused)}
-    status = {"hosts": known, "fork_server": 2**30}
+    status = {"hosts": known, "off": [], "fork_server": 2**30}
     alone, many = summed_up(list(check_failures(Path("dev"), status)))
     assert alone.problem == "store-0 has ended by itself: exit 1"
     assert many.problem == "each of 250 hosts (kubelet-0..kubelet-249) has ended by itself: signal 9"

@@ -168,7 +168,7 @@ def test_doctor_sums_up_the_recent_failovers_that_the_machine_has_caused(tmp_pat
     assert list(failovers_by_starvation(tmp_path, Failovers().starved(10, 20).evidence(), since=5)) == []
 
 
-def test_the_supervisor_of_an_earlier_release_reports_no_starvation(tmp_path: Path) -> None:
+def test_a_simulated_cluster_reports_no_starvation(tmp_path: Path) -> None:
     assert list(check_starvation(tmp_path, {"now": 110.0, "started": 1.0})) == []
 
 

@@ -114,7 +114,7 @@ def test_a_snapshot_of_etcd_is_recognized(tmp_path):
 def test_doctor_names_the_hosts_that_stay_down(tmp_path):
     hosts = {"store-0": ("master-0", "dead"), "kubelet-0": ("worker-0", "dead"), "proxy-0": ("worker-0", "stopped")}
     status = {"hosts": {name: {"machine": machine, "state": state} for name, (machine, state) in hosts.items()}}
-    off, killed, paused = stopped_hosts(tmp_path / ".capstan" / "dev", status)
+    off, killed, paused = stopped_hosts(tmp_path / ".capstan" / "dev", status | {"off": ["master-0"]})
     assert off.problem == "powered off: master-0"
     assert "poweron master-0" in off.remedy
     assert "restart kubelet-0" in killed.remedy
