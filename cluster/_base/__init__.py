@@ -13,6 +13,7 @@ ticks                           lets the periodic work of several processes fall
 oom                             chooses the container that the kernel kills on a full node
 documents                       reads and writes YAML and JSON, with the place of each value
 printable, spreadsheet          keep users' text from acting on a terminal, and in a CSV file
+wording                         puts numbers and lists into sentences, and rows into tables
 secret_notes                    collects the secret values that a command learns, for its terminal
 protobuf                        writes the wire format of Protocol Buffers
 durable, trees                  write files, and sync whole trees, so that they survive a loss of power

@@ -1,17 +1,6 @@
-"""Groups names, and puts lists of them into a sentence."""
+"""Groups the items that one sentence speaks of."""
 
-from collections.abc import Callable, Iterable, Sequence
-
-_MOST_NAMED = 3
-
-
-def listed(names: Sequence[str]) -> str:
-    """Returns "a, b and c", or "a, b, c and 4 more"."""
-    if len(names) > _MOST_NAMED + 1:
-        names = [*names[:_MOST_NAMED], f"{len(names) - _MOST_NAMED} more"]
-    if len(names) < 2:
-        return "".join(names)
-    return f"{', '.join(names[:-1])} and {names[-1]}"
+from collections.abc import Callable, Iterable
 
 
 def by_key[Key, Item](pairs: Iterable[tuple[Key, Item]]) -> dict[Key, list[Item]]:

@@ -8,6 +8,7 @@ from itertools import zip_longest
 from pathlib import Path
 
 from cluster._base.prefixes import common_prefix_length
+from cluster._base.wording import counted
 from cluster._course.maelstrom.bars import MESSAGES, check_bars
 from cluster._course.maelstrom.nemesis import DRAWN
 from cluster._course.maelstrom.runner import TRANSCRIPT, NodeRun, play
@@ -16,7 +17,6 @@ from cluster._course.maelstrom.workloads import WORKLOADS, Workload, run_check
 from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict, nothing_to_check
 from cluster._experiments.checkers.datatypes.final_reads import FINAL
 from cluster._experiments.checkers.fault_windows import add_causes
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.registry import verdict_of
 from cluster._experiments.execution import run_directory
 from cluster._experiments.history.run import Run

@@ -17,6 +17,7 @@ import yaml
 
 from cluster._base.documents.dumper import Dumper
 from cluster._base.errors import UsageError
+from cluster._base.wording import first_few
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.history.credentials import unnamed_credentials_in
 from cluster._experiments.history.literal_places import encoded, without_literals
@@ -63,8 +64,7 @@ class StandIns:
         return UsageError(text, place=self._original.place, remedy=remedy)
 
     def listed(self) -> str:
-        more = len(self.places[5:])
-        return ", ".join(self.places[:5]) + (f" and {more} more" if more else "")
+        return first_few(self.places, 5)
 
     def refuse_secrets_in(self, file: Path, source: str) -> None:
         """Raises UsageError if a Python file repeats a value of the scenario, or has a password of its own."""

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from cluster._base.units import format_number, is_bare_number
+from cluster._base.wording import plural
 from cluster._entrances.cli.typed_line import TypedLine
 
 DURATIONS = frozenset(
@@ -20,6 +21,6 @@ def notes(line: TypedLine) -> Iterator[str]:
     for name, text in given:
         number = float(text) if is_bare_number(text) else 0
         if number and name in DURATIONS:
-            yield f"note: {name} {text} means {text} second{'s' * (number != 1)}"
+            yield f"note: {name} {text} means {text} {plural('second', number)}"
         elif 0 < number <= 1 and name in SHARES:
             yield f"note: {name} {text} means {format_number(round(number * 100, 9))}%"

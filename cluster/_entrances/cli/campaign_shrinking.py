@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from cluster._base.wording import counted
 from cluster._experiments.campaign.artifacts import Minimal
 from cluster._experiments.campaign.shrink import ShrinkResult
 from cluster._experiments.scenario.model import Scenario, Step
@@ -54,7 +55,7 @@ def _progress(before: str, after: str, shrunk: ShrinkResult, *, has_other_choice
     else:
         head = f"{'simplified' if has_other_choices else 'not shrunk'}: {after}"
     ended = "" if shrunk.complete else "; it could be smaller: the search was ended"
-    return f"{head}, after {pluralize(shrunk.runs, 'run')}{ended}"
+    return f"{head}, after {counted(shrunk.runs, 'run')}{ended}"
 
 
 def size(scenario: Scenario) -> str:
@@ -63,23 +64,18 @@ def size(scenario: Scenario) -> str:
     strikes = sum(_strikes(step) for step in scenario.timeline)
     clients = sum(workload.clients for workload in scenario.workloads)
     store = shape.only == "store"
-    machines = pluralize(shape.masters, "member") if store else f"{shape.masters} + {shape.workers} machines"
+    machines = counted(shape.masters, "member") if store else f"{shape.masters} + {shape.workers} machines"
     if shape.members is not None:
         count = shape.masters + sum(each.member.masters + each.member.workers for each in shape.members.values())
-        machines = f"{count} machines in a hub and {pluralize(len(shape.members), 'member')}"
+        machines = f"{count} machines in a hub and {counted(len(shape.members), 'member')}"
     if scenario.choices or (shape.add and not strikes):
-        return pluralize(len(scenario.choices), "choice")
+        return counted(len(scenario.choices), "choice")
     if shape.add:  # shrinking leaves such a cluster as it is
-        return f"{pluralize(strikes, 'entry', 'entries')} in the timeline, {scenario.seconds:g} s"
+        return f"{counted(strikes, 'entry', 'entries')} in the timeline, {scenario.seconds:g} s"
     return (
-        f"{pluralize(strikes, 'entry', 'entries')} in the timeline, {pluralize(clients, 'client')}, {machines}, "
+        f"{counted(strikes, 'entry', 'entries')} in the timeline, {counted(clients, 'client')}, {machines}, "
         f"{scenario.seconds:g} s"
     )
-
-
-def pluralize(count: int, one: str, many: str = "") -> str:
-    """ "1 client", "3 clients"."""
-    return f"{count} {one if count == 1 else many or one + 's'}"
 
 
 def _strikes(step: Step) -> int:

@@ -20,10 +20,10 @@ from cluster._base.errors import UsageError
 from cluster._base.overwriting import begins_with, require_new, require_room
 from cluster._base.program import program
 from cluster._base.state_folder import CAP, STATE, make_output_folder
+from cluster._base.wording import counted
 from cluster._entrances.cli import cap_files
 from cluster._entrances.cli import output as out
 from cluster._experiments.campaign.seeds import parse as parse_seeds
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.execution.cap.clients import PAUSE, spec_of, start_store
 from cluster._experiments.execution.cap.experiment import AVAILABLE_ENGINES, UNJUDGED_ENGINES, CapSetup, run_cap
 from cluster._experiments.execution.cap.pacelc import LatencyRun, run_latency

@@ -14,12 +14,12 @@ from cluster._base.errors import UsageError
 from cluster._base.overwriting import refuse_input
 from cluster._base.printable import printable
 from cluster._base.program import command_line
+from cluster._base.wording import counted
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.progress import progress
 from cluster._experiments.checkers.checker import CheckResult, Verdict
 from cluster._experiments.checkers.linearizability.check import KINDS
 from cluster._experiments.checkers.linearizability.revisions import has_revisions
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.registry import CHECKS, CheckRequest, ManualCheckRequest, evaluate, validate_request
 from cluster._experiments.checkers.transactions.anomalies import MODELS
 from cluster._experiments.history import formats

@@ -11,8 +11,8 @@ import click
 from cluster._base.errors import UsageError
 from cluster._base.program import cluster_command, command_line
 from cluster._base.state_search import STATE, visible_clusters
+from cluster._base.wording import counted
 from cluster._entrances.cli import output as out
-from cluster._experiments.checkers.numbers import counted
 from cluster._library.connection.cluster_folder import load_spec
 from cluster._library.lifecycle.whereabouts import remembered, running_clusters
 from cluster._world.proc.layout import Layout

@@ -14,10 +14,10 @@ import click
 from cluster._base.errors import UsageError
 from cluster._base.program import cluster_command
 from cluster._base.state_search import is_above
+from cluster._base.wording import counted
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.up_down import take_down, ui_option
-from cluster._experiments.checkers.numbers import counted
 from cluster._library.connection.cluster_folder import folder, own_folder
 from cluster._library.federation import processes, request
 from cluster._library.lifecycle.certificates import KUBECONFIG

@@ -4,8 +4,8 @@ import textwrap
 from collections.abc import Sequence
 from typing import Any
 
+from cluster._base.wording import counted, first_few
 from cluster._experiments.campaign.aimed_hunt import AimedHunt
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.scenario.added import added_hosts_of
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.search.assumptions import left_out
@@ -44,6 +44,5 @@ def coverage_lines(data: dict[str, Any]) -> list[str]:
 
 
 def _listed(title: str, names: Sequence[str]) -> list[str]:
-    more = f" and {len(names) - _MOST_LISTED} more" if len(names) > _MOST_LISTED else ""
-    text = f"{title}: {', '.join(names[:_MOST_LISTED])}{more}"
+    text = f"{title}: {first_few(names, _MOST_LISTED)}"
     return textwrap.wrap(text, 120, subsequent_indent="    ", break_on_hyphens=False) if names else []

@@ -12,6 +12,7 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line
+from cluster._base.wording import counted
 from cluster._entrances.cli import hunt_coverage
 from cluster._entrances.cli.campaign_progress import coverage_lines, determinism, elapsed_text, ended_task_lines
 from cluster._entrances.cli.campaign_shrinking import minimal_data, minimal_lines, shrinking_status
@@ -25,7 +26,6 @@ from cluster._experiments.campaign.artifacts import Minimal
 from cluster._experiments.campaign.driver import MOST_SHRUNK, CampaignOptions, HuntDriver, HuntOptions
 from cluster._experiments.campaign.hunt import Finding, Hunt
 from cluster._experiments.campaign.result import Outcome, Result
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.hunt.catalogue import Scope
 from cluster._experiments.scenario.model import Scenario
 from cluster._library.experiments.runs import warn_if_secret

@@ -11,6 +11,7 @@ import click
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line
 from cluster._base.state_search import find_images, is_above, visible_clusters
+from cluster._base.wording import counted
 from cluster._containers.images.build import build, declared_arguments
 from cluster._containers.images.catalogue import CATALOGUE, why_missing
 from cluster._containers.images.load import load, new_name
@@ -68,7 +69,7 @@ def ls_command(output: str) -> None:
     rows = []
     for reference, image in built.items():
         layers = len(image.config.layers)
-        made_of = f"in {layers} layer{'s' * (layers > 1)}" if layers else f"on {image.config.base}"
+        made_of = f"in {counted(layers, 'layer')}" if layers else f"on {image.config.base}"
         about = f"{_size(image.config.size)} {made_of}"
         ports = ",".join(map(str, image.config.ports))
         rows.append(
@@ -176,7 +177,7 @@ def _prune_command() -> None:
     """Free the disk space of removed images that only deleted clusters had kept, and of unfinished loads and pulls."""
     pruned = prune_all(_registry_to_change())
     counts = {"image": pruned.images, "layer": pruned.layers, "unfinished change": pruned.leftovers}
-    removed = ", ".join(f"{count} {word}{'s' * (count > 1)}" for word, count in counts.items() if count)
+    removed = ", ".join(counted(count, word) for word, count in counts.items() if count)
     print(f"removed {removed} ({_size(pruned.size)})" if removed else "nothing to remove")
 
 

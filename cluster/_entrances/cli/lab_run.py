@@ -23,6 +23,7 @@ from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line
 from cluster._base.state_folder import RUNS, STATE
+from cluster._base.wording import counted
 from cluster._course.maelstrom import options
 from cluster._course.maelstrom.challenges import CHALLENGES
 from cluster._course.maelstrom.judge import judge
@@ -36,7 +37,6 @@ from cluster._course.maelstrom.workloads import WORKLOADS
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.check import WORDS, describe
 from cluster._experiments.checkers.checker import Verdict
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.report.verdict import headline, to_data
 from cluster._library.experiments.run_folders import new_folder
 from cluster._library.notices import warn_of_secrets

@@ -16,11 +16,11 @@ from cluster._base.config import LAB, ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import FEW
 from cluster._base.printable import printable
+from cluster._base.wording import counted
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.host_table import host_table
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.up_down import take_down, ui_option
-from cluster._experiments.checkers.numbers import counted
 from cluster._kubernetes.topology import placements
 from cluster._library.connection.cluster_folder import folder, hides_faults, own_folder, suggest
 from cluster._library.connection.running_cluster import RunningCluster

@@ -11,6 +11,7 @@ from typing import Any
 import click
 
 from cluster._base.errors import UsageError
+from cluster._base.wording import aligned
 from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.meta import Object
 
@@ -82,22 +83,13 @@ def qualified_kind(kind: Kind) -> str:
     return f"{kind.singular}.{kind.group}" if kind.group else kind.singular
 
 
-def widths_of(lines: Sequence[Sequence[str]], least: Sequence[int] = ()) -> list[int]:
-    columns = max((len(line) for line in lines), default=0)
-    floor = [*least, *[0] * columns]
-    return [max(floor[i], *(len(line[i]) for line in lines)) for i in range(columns)]
-
-
 def render_table(
     columns: Sequence[str], rows: Iterable[Sequence[Any]], *, header: bool = True, least: Sequence[int] = ()
 ) -> str:
     """Left-aligned columns with three spaces between them; `least`: their least widths."""
     cells = [[str(cell) for cell in row] for row in rows]
     lines = ([list(columns)] if header else []) + cells
-    if not lines:
-        return ""
-    widths = widths_of(lines, least)
-    return "\n".join("   ".join(cell.ljust(w) for cell, w in zip(line, widths, strict=True)).rstrip() for line in lines)
+    return "\n".join(aligned(lines, least=least))
 
 
 def as_list(objects: Sequence[Object]) -> Object:

@@ -12,6 +12,7 @@ from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._base.overwriting import refuse_input
 from cluster._base.printable import printable
+from cluster._base.wording import counted
 from cluster._entrances.cli import output as out
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.history.secret_values import Secrets
@@ -123,7 +124,8 @@ def check_command(paths: tuple[str, ...]) -> int:
             print(*_of_other_sort(path) or [error], file=sys.stderr)
         else:
             title = known_secrets.of_scenario(scenario).in_text(scenario.title)
-            entries, checks = _count(len(scenario.timeline), "entry", "entries"), _count(len(scenario.checks), "check")
+            entries = counted(len(scenario.timeline), "entry", "entries")
+            checks = counted(len(scenario.checks), "check")
             print(f"{path}: {title}: {entries}, {checks}{' and a nemesis' if scenario.nemesis else ''}")
             for place, note in (*((path, note) for note in files.conversion_notes(scenario)), *notes(scenario)):
                 print(printable(f"{place}: note: {note}"))
@@ -138,10 +140,6 @@ def _of_other_sort(path: str) -> list[UsageError]:
 
     line = read_line(click.get_current_context().find_root().command, ["scenario", "check", "--", path])
     return list(filter(None, [wrong_file(Answers(line, None))]))
-
-
-def _count(number: int, one: str, more: str = "") -> str:
-    return f"{number} {one if number == 1 else more or one + 's'}"
 
 
 @scenario_command.command("schema")

@@ -7,9 +7,9 @@ from typing import Any
 import click
 
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.wording import counted
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
-from cluster._experiments.checkers.numbers import counted
 from cluster._kubernetes.pki import encryption_at_rest
 from cluster._kubernetes.pki.certificate_store import CertificateStore
 from cluster._library.connection.cluster_folder import folder, load_spec, suggest

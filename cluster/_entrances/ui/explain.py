@@ -3,6 +3,7 @@
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
+from cluster._base.wording import first_few
 from cluster._entrances.ui.network import Side
 
 Members = Mapping[str, Mapping[str, Any]]
@@ -174,5 +175,4 @@ def _whole_zone(machines: Sequence[str], zones: Mapping[str, str]) -> str:
 
 
 def _subject(names: Sequence[str]) -> str:
-    more = f" and {len(names) - 3} more" if len(names) > 3 else ""
-    return f"{', '.join(names[:3])}{more} {'is' if len(names) == 1 else 'are'}"
+    return f"{first_few(names)} {'is' if len(names) == 1 else 'are'}"

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from cluster._base.wording import first_few
 from cluster._experiments.report.map_data import node_on_map, pod_on_map
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.core.printers import pod_status
@@ -97,8 +98,8 @@ def _ingress(spec: Object, status: Object) -> dict[str, Any]:
     services = sorted({service for _, _, service in routes if service})
     if not (status.get("loadBalancer") or {}).get("ingress"):
         return {"status": "no controller serves it", "tone": "unknown", "services": services}
-    text = ", ".join(f"{host}{path} → {service}" for host, path, service in routes[:2])
-    return {"status": text + (f" and {len(routes) - 2} more" if len(routes) > 2 else ""), "services": services}
+    texts = [f"{host}{path} → {service}" for host, path, service in routes]
+    return {"status": first_few(texts, 2), "services": services}
 
 
 def _pod(pod: Object, spec: Object, status: Object) -> dict[str, Any]:

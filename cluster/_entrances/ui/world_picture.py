@@ -18,6 +18,7 @@ from typing import Any
 
 from cluster._base.addresses import BALANCER
 from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from, split
+from cluster._base.wording import counted
 from cluster._entrances.ui import network
 from cluster._entrances.ui.network import CUT, Fault
 from cluster._entrances.ui.objects import Object
@@ -254,7 +255,7 @@ class WorldPicture(Picture):
         if wrong:
             return {"tone": "fail" if HUB in (*off, *failed) else "unknown", "text": " ".join(wrong[:_MOST_SENTENCES])}
         joined = [name for name, belief in beliefs.items() if belief]
-        text = f"The hub has {len(joined)} Ready member{'s' * (len(joined) != 1)}"
+        text = f"The hub has {counted(len(joined), 'Ready member')}"
         return {"tone": "ok", "text": text + (", which run what it has placed there." if spreads else ".")}
 
 

@@ -12,9 +12,9 @@ from math import inf
 from typing import Any
 from zlib import crc32
 
+from cluster._base.wording import counted
 from cluster._experiments.campaign.marks import CATALOGUE
 from cluster._experiments.campaign.result import Result
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.history.run import Run
 
 AFTERMATH = 1.0

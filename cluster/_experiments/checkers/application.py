@@ -14,6 +14,7 @@ from dataclasses import dataclass, field, replace
 from typing import Literal
 
 from cluster._base.cluster_names import HUB, in_world, split
+from cluster._base.wording import first_few
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.disruptions import disrupted_by
 from cluster._experiments.checkers.fault_windows import fault_end, machine_of
@@ -168,8 +169,7 @@ def _name(inventory: Inventory, asked: Collection[str], direct: Sequence[Contact
     names = {inventory.short_name(service) for service in asked or {each.service for each in direct} if service}
     dialled = {each.pod for each in direct}
     names = names or {pod.group[1][1].removeprefix("default/") for pod in inventory.pods if pod.name in dialled}
-    more = f" and {len(names) - _MOST_NAMED} more" if len(names) > _MOST_NAMED else ""
-    return ", ".join(sorted(names)[:_MOST_NAMED]) + more
+    return first_few(sorted(names), _MOST_NAMED)
 
 
 def _claims(pod: SeenPod) -> Iterator[str]:

@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple
 
+from cluster._base.wording import and_more
 from cluster._experiments.checkers.controlled import ControlResult
 from cluster._experiments.checkers.gaps import Gap
 from cluster._experiments.checkers.options import Option, Options
@@ -154,11 +155,9 @@ def summarize(
 ) -> Finding:
     """The finding for a sentence per violation. `what` was checked: "events of pods"."""
     if violations:
-        more = f" (and {len(violations) - 1} more)" if len(violations) > 1 else ""
         sentences = tuple(violations[:MAX_SENTENCES])
-        return Finding(
-            check, "violated", violations[0] + more, looked_at, sentences, evidence or {}, hosts=tuple(hosts)
-        )
+        summary = violations[0] + and_more(len(violations))
+        return Finding(check, "violated", summary, looked_at, sentences, evidence or {}, hosts=tuple(hosts))
     if not looked_at:
         return nothing_to_check(check, what)
     return Finding(check, "ok", f"holds for {looked_at} {what}", looked_at)

@@ -3,12 +3,12 @@
 from collections.abc import Iterator, Sequence
 
 from cluster._base.cluster_names import split
+from cluster._base.wording import capitalized, counted
 from cluster._experiments.checkers.chances import span_of
 from cluster._experiments.checkers.checker import Places
 from cluster._experiments.checkers.clients.final_readers import some_names
 from cluster._experiments.checkers.clients.requests import workload_of
 from cluster._experiments.checkers.fault_windows import cuts_of, fault_end, machine_of, overlaps
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.partition_sides import (
     WITHOUT_MACHINE,
     asks_pods,
@@ -51,7 +51,7 @@ def places_of(run: Run, *, only_control_plane: bool) -> Places | None:
         places = filter(None, (cut.place_of(client.client) for client in clients))
         rules.update(dict.fromkeys(_RULES[place.reason] for place in places))
         sentence = _where(run, cut, clients)
-        where.append(f"During `{cut.name}`, {sentence}." if cuts[1:] else f"{sentence[0].upper()}{sentence[1:]}.")
+        where.append(f"During `{cut.name}`, {sentence}." if cuts[1:] else f"{capitalized(sentence)}.")
         remarks.update(dict.fromkeys(_bridges(run, cut)))
         remarks.update(dict.fromkeys(_beside_hosts(run, cut, clients)))
     if where and cuts[_MOST_CUTS:]:

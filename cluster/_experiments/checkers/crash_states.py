@@ -5,9 +5,9 @@ The states are tried once, at the end of the run (`execution/crash_states`). So 
 
 from collections.abc import Iterator, Mapping
 
+from cluster._base.wording import counted
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.gaps import Gap, gap
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.crash_states import (
     CHECK,

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from cluster._base.cluster_names import in_world
+from cluster._base.wording import first_few
 from cluster._experiments.checkers.checker import Finding
 from cluster._experiments.checkers.options import Option
 from cluster._experiments.history.members import cluster_of_client
@@ -191,8 +192,7 @@ def _describe_cut(run: Run, fault: InjectedFault, name: str) -> str:
     others = [other for group in groups if not names & set(group) for other in group]
     if not others:
         return ""
-    more = f" and {len(others) - 4} more" if len(others) > 4 else ""
-    return f"was cut off from {', '.join(others[:4])}{more}"
+    return f"was cut off from {first_few(others, 4)}"
 
 
 MAX_CAUSES = 6

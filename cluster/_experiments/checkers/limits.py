@@ -9,11 +9,11 @@ import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from cluster._base.wording import counted
 from cluster._experiments.checkers.checker import Check, Finding
 from cluster._experiments.checkers.clients.availability import share_answered_at_last
 from cluster._experiments.checkers.fault_windows import counted_windows
 from cluster._experiments.checkers.gaps import Gap, gap
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Options
 from cluster._experiments.history.run import Run
 

@@ -7,6 +7,7 @@ from fnmatch import fnmatchcase
 from functools import cache
 from typing import Any, NamedTuple
 
+from cluster._base.wording import first_few
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.numbers import apart
 from cluster._experiments.checkers.options import Option, Options, resolve
@@ -74,13 +75,8 @@ def _unknown_hosts(run: Run, options: Options) -> str:
     for name in (*options["from"], *options["to"]):
         if not any(map(_chooser([name]), run.meta.machines)):
             kinds = sorted({host.rpartition("-")[0] or host for host in run.meta.machines})
-            return f"this run has no host {name!r}; its kinds of hosts are {_listed(kinds)}"
+            return f"this run has no host {name!r}; its kinds of hosts are {first_few(kinds, _MOST_LISTED)}"
     return ""
-
-
-def _listed(words: Sequence[str]) -> str:
-    more = f" and {len(words) - _MOST_LISTED} more" if len(words) > _MOST_LISTED else ""
-    return ", ".join(words[:_MOST_LISTED]) + more
 
 
 def _judge(run: Run, options: Options) -> Finding:
@@ -95,13 +91,16 @@ def _judge(run: Run, options: Options) -> Finding:
     by_count = [kind for kind, _ in sent.counts.most_common()]
     kinds = [kind for kind in by_count if is_among(kind, options["kinds"] or ["*"])]
     if not kinds and options["atMost"] != 0:
-        return nothing_to_check(NAME, "messages of these kinds", f"these hosts have sent {_listed(by_count)}")
+        others = first_few(by_count, _MOST_LISTED)
+        return nothing_to_check(NAME, "messages of these kinds", f"these hosts have sent {others}")
     figures = _figures(run, sum(sent.counts[kind] for kind in kinds), sum(sent.sizes[kind] for kind in kinds))
     shares = [f"{kind}: {sent.counts[kind]:,} with {sent.sizes[kind]:,} bytes" for kind in kinds[:_MOST_LISTED]]
     finding = replace(_against_limits(figures, options), looked_at=sent.counts.total(), figures=figures)
     finding = replace(finding, because=(finding.summary, *shares))
     unsent = [pattern for pattern in options["kinds"] if not any(fnmatchcase(kind, pattern) for kind in kinds)]
-    return replace(finding, summary=f"{finding.summary}; no {_listed(unsent)} was sent") if unsent else finding
+    if not unsent:
+        return finding
+    return replace(finding, summary=f"{finding.summary}; no {first_few(unsent, _MOST_LISTED)} was sent")
 
 
 def _figures(run: Run, count: int, size: int) -> dict[str, float]:

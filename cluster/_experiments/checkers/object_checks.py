@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from cluster._base.wording import and_more
 from cluster._experiments.checkers.checker import Finding, nothing_to_check
 from cluster._experiments.history.run import EVENT_SPOOLING, ObjectEvent, Run
 from cluster._kubernetes.api import meta
@@ -47,8 +48,7 @@ class ViolationCollector:
     def _finding(self, what: str) -> Finding:
         if self.violations:
             evidence = {"objects": [list(entry) for entry in dict.fromkeys(self.objects)]}
-            first, more = self.violations[0], len(self.violations) - 1
-            summary = f"{first} (and {more} more)" if more else first
+            summary = self.violations[0] + and_more(len(self.violations))
             return Finding(
                 self.check,
                 "violated",

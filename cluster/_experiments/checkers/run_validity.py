@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from typing import Any
 
+from cluster._base.wording import counted
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.fault_windows import struck_by
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.host_states import ending_rule
 from cluster._experiments.history.run import InjectedFault, Run

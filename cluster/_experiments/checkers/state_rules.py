@@ -10,8 +10,8 @@ from functools import partial
 from typing import Any
 
 from cluster._base.added_hosts import rule_name
+from cluster._base.wording import counted
 from cluster._experiments.checkers.checker import Check, Finding, Needs
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history import host_states
 from cluster._experiments.history.host_states import EVENTUALLY, INVARIANT, RULES, BrokenRule

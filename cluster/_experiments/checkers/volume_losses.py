@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted
 from cluster._world.power import VolumeLoss
 
 _MOST_NAMED = 4

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted
 from cluster._experiments.execution.chosen_requests import ChosenRequests
 from cluster._experiments.execution.evidence import proof_of
 from cluster._experiments.execution.run_log import RunLog

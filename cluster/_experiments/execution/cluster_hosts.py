@@ -9,6 +9,7 @@ from typing import Any
 from cluster._base import timers
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError
+from cluster._base.wording import first_few
 from cluster._experiments.execution.context import RunContext, gather_all
 from cluster._experiments.execution.timer_phases import TimerPhases
 from cluster._kubernetes.api.meta import condition, name_of
@@ -87,8 +88,7 @@ async def wait_nodes_ready(client: Client, names: Sequence[str], within: float =
     end = loop.time() + within
     while missing:
         if loop.time() >= end:
-            more = f" and {len(missing) - 10} more" if len(missing) > 10 else ""
-            raise TimeoutError(f"not Ready within {within:g} s: {', '.join(list(missing)[:10])}{more}")
+            raise TimeoutError(f"not Ready within {within:g} s: {first_few(list(missing), 10)}")
         try:
             async with asyncio.timeout(max(0.05, end - loop.time())), client.watch("Node") as events:
                 async for event in events:

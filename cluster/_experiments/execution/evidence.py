@@ -13,8 +13,8 @@ from typing import Any
 
 from cluster._base.cluster_names import split
 from cluster._base.errors import InvariantViolation
+from cluster._base.wording import and_more, counted, first_few
 from cluster._experiments.checkers.fault_windows import merge_windows
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.volume_losses import describe_losses
 from cluster._experiments.execution.context import OBSERVER
 from cluster._experiments.execution.nemesis.action import ActionResult
@@ -73,12 +73,10 @@ def directions_of(result: ActionResult) -> tuple[Direction, ...]:
 def describe_changes(links: Sequence[LinkCount]) -> str:
     """Of links that are (thing, what happened to it): "store-0 ended". Without a hit: why there was none."""
     if missed := _out_of_reach(links):
-        others = f" (and {len(missed) - 1} more)" if len(missed) > 1 else ""
-        return f"{missed[0].src}{others}: {missed[0].out_of_reach}"
+        return f"{missed[0].src}{and_more(len(missed))}: {missed[0].out_of_reach}"
     shown = [link for link in links if link.hit] or links
     words = [f"{link.src} {link.dst}" + (f" ({link.hit} times)" if link.hit > 1 else "") for link in shown]
-    more = f" and {len(words) - MAX_NAMED} more" if len(words) > MAX_NAMED else ""
-    return ", ".join(words[:MAX_NAMED]) + more
+    return first_few(words, MAX_NAMED)
 
 
 def confirm_faults(

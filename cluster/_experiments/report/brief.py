@@ -4,12 +4,12 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from cluster._base.printable import printable
+from cluster._base.wording import counted
 from cluster._experiments.checkers.checker import Places, Risk, Verdict
 from cluster._experiments.checkers.elections import spared_leader
 from cluster._experiments.checkers.fault_windows import fault_end, hitting
 from cluster._experiments.checkers.gaps import UNTOUCHED
 from cluster._experiments.checkers.late_changes import late_change
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.history.own_hosts import ended_tasks
 from cluster._experiments.history.run import InjectedFault, Run
 from cluster._experiments.report.measured import measured

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from cluster._base.printable import printable
+from cluster._base.wording import capitalized
 from cluster._experiments.report import templates
 
 Data = Mapping[str, Any]
@@ -32,7 +33,7 @@ _MODEL = (
 
 
 def _sentence(clause: str) -> str:
-    return f"{clause[:1].upper()}{clause[1:]}." if not clause.startswith("ext4") else f"{clause}."
+    return f"{capitalized(clause)}." if not clause.startswith("ext4") else f"{clause}."
 
 
 def _lead(data: Data) -> list[str]:

@@ -7,8 +7,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
+from cluster._base.wording import counted
 from cluster._experiments.checkers.kubernetes.containers import container_runs
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import ObjectEvent, Run
 from cluster._experiments.report.page_data import summarize_object, text_of, texts_of

@@ -3,6 +3,7 @@
 import math
 from collections.abc import Sequence
 
+from cluster._base.wording import counted
 from cluster._experiments.checkers.chances import time_of_effect
 from cluster._experiments.checkers.clients.acknowledged import is_write
 from cluster._experiments.checkers.clients.requests import (
@@ -16,7 +17,7 @@ from cluster._experiments.checkers.clients.requests import (
     workload_of,
 )
 from cluster._experiments.checkers.fault_windows import counted_windows, hitting, lasting
-from cluster._experiments.checkers.numbers import counted, duration
+from cluster._experiments.checkers.numbers import duration
 from cluster._experiments.history.run import Run
 
 _NOTICEABLE = 0.1

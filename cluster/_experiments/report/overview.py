@@ -12,8 +12,9 @@ from operator import itemgetter
 from typing import Any, Literal
 
 from cluster._base.cluster_names import HUB
+from cluster._base.wording import counted
 from cluster._experiments.checkers.clients.requests import Request, interrupted, requests_of, workload_of
-from cluster._experiments.checkers.numbers import counted, percent
+from cluster._experiments.checkers.numbers import percent
 from cluster._experiments.checkers.object_checks import Object, observer_events
 from cluster._experiments.checkers.observation import observation_of
 from cluster._experiments.history.run import Run

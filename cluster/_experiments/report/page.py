@@ -17,6 +17,7 @@ from cluster._base.cluster_names import HUB, cluster_of, split
 from cluster._base.documents import reader
 from cluster._base.documents.composer import Rules
 from cluster._base.errors import UsageError
+from cluster._base.wording import counted
 from cluster._experiments.checkers.checker import Verdict
 from cluster._experiments.checkers.clients.requests import EXPIRED, interrupted, requests_of
 from cluster._experiments.checkers.registry import grounds_of
@@ -294,7 +295,7 @@ def _machines(run: Run, cluster: str = HUB) -> str:
     """Those of the cluster by role; the one that only has the run's clients and observer is none of them."""
     own = {split(machine)[1] for machine in run.meta.machines.values() if cluster_of(machine) == cluster}
     roles = Counter(machine.rpartition("-")[0] for machine in own)
-    return ", ".join(f"{roles[role]} {role}{'s' * (roles[role] > 1)}" for role in ("master", "worker") if roles[role])
+    return ", ".join(counted(roles[role], role) for role in ("master", "worker") if roles[role])
 
 
 def _counterexample_drawings(run: Run, verdict: Verdict, limits: Limits) -> dict[int, Sequence[Any]]:

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.documents import remedies
 from cluster._base.printable import printable
+from cluster._base.wording import counted
 from cluster._experiments.checkers.checker import CheckResult, Verdict
 from cluster._experiments.checkers.clients.requests import (
     Request,
@@ -18,7 +19,7 @@ from cluster._experiments.checkers.clients.requests import (
 from cluster._experiments.checkers.elections import spared_leader
 from cluster._experiments.checkers.gaps import UNTOUCHED
 from cluster._experiments.checkers.late_changes import late_change
-from cluster._experiments.checkers.numbers import counted, percent
+from cluster._experiments.checkers.numbers import percent
 from cluster._experiments.checkers.registry import grounds_of
 from cluster._experiments.history.host_states import EVENTUALLY, INVARIANT, is_unfinished
 from cluster._experiments.history.own_hosts import ended_tasks

@@ -14,6 +14,7 @@ import jinja2
 from markupsafe import Markup
 
 from cluster._base.printable import printable
+from cluster._base.wording import first_few
 from cluster._experiments.report import code_spans
 from cluster._experiments.report.verdict import outcome_word, reason
 
@@ -185,7 +186,7 @@ def shorten(text: str, most: int) -> str:
 
 
 def some_of(names: Sequence[str]) -> str:
-    return ", ".join(names) if len(names) <= 4 else f"{', '.join(names[:3])} and {len(names) - 3} more"
+    return ", ".join(names) if len(names) <= 4 else first_few(names)
 
 
 def ticks(until: float, count: int = 5) -> Sequence[float]:

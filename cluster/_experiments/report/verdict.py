@@ -10,6 +10,7 @@ from typing import Any, get_args
 from cluster._base.errors import UsageError
 from cluster._base.formats import refuse_quoted, remedy_for
 from cluster._base.program import command_line
+from cluster._base.wording import capitalized, counted
 from cluster._experiments.checkers.checker import (
     COULD_NOT_START,
     About,
@@ -22,7 +23,6 @@ from cluster._experiments.checkers.checker import (
 )
 from cluster._experiments.checkers.controlled import ControlOutcome, ControlResult, ControlRun
 from cluster._experiments.checkers.gaps import UNTOUCHED, WORDS, gap
-from cluster._experiments.checkers.numbers import counted
 from cluster._world.power import VolumeLoss
 
 FORMAT = 1
@@ -105,7 +105,7 @@ def painted(outcome: str, text: str, colour: bool) -> str:
 def untouched(verdict: Verdict) -> str:
     """Returns a sentence for each application whose pods the faults have spared."""
     spared = (str(each) for each in verdict.gaps if each.key in UNTOUCHED)
-    return " ".join(f"{text[0].upper()}{text[1:]}." for text in spared)
+    return " ".join(f"{capitalized(text)}." for text in spared)
 
 
 def exposure(verdict: Verdict) -> str:

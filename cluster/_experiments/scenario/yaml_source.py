@@ -18,6 +18,7 @@ from cluster._base.documents.composer import TAG, TAGS, Rules
 from cluster._base.documents.encoding import lookalike
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line, program
+from cluster._base.wording import first_few
 
 MAX_DEPTH, MAX_NODES, MAX_CHARACTERS = 60, 50_000, 4 << 20
 """Levels, parts (each time an alias stands for them) and characters of a file that is a scenario and not an attack."""
@@ -140,10 +141,7 @@ def suggest(word: str, known: Iterable[str]) -> str:
     near = difflib.get_close_matches(word, names, n=1) or [n for n in names if n.lower() == word.lower()]
     if near:
         return f"did you mean {near[0]!r}?"
-    listed = ", ".join(names[:MAX_SUGGESTIONS])
-    if len(names) > MAX_SUGGESTIONS:
-        return f"one of {listed} and {len(names) - MAX_SUGGESTIONS} more"
-    return f"one of {listed}"
+    return f"one of {first_few(names, MAX_SUGGESTIONS)}"
 
 
 def null_part(part: YamlPart) -> YamlPart:

@@ -6,12 +6,13 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from cluster._base.node_hosts import node_of_host
+from cluster._base.wording import listed
 from cluster._experiments.why.answer import YOU, Answer, Difference, Origin, Root, Step
 from cluster._experiments.why.chain import Graph, Link, Part, State
 from cluster._experiments.why.change_index import Write, kind_of
 from cluster._experiments.why.evidence import Fault
 from cluster._experiments.why.in_force import still_acting
-from cluster._experiments.why.words import fault_clause, heal_text, listed
+from cluster._experiments.why.words import fault_clause, heal_text
 from cluster._world.decisions.overload import QUOTA
 
 _ORIGINS: tuple[Origin, ...] = ("fault", "machine", "foreign", "request", "end of record", "start")

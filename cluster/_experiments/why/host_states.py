@@ -2,6 +2,7 @@
 
 import math
 
+from cluster._base.wording import listed
 from cluster._experiments.why.answer import Step
 from cluster._experiments.why.causes import Causes
 from cluster._experiments.why.chain import Link, State, derived
@@ -9,7 +10,6 @@ from cluster._experiments.why.decision_index import STORE, TAKEOVERS, Noted
 from cluster._experiments.why.lease_waits import standby_waits
 from cluster._experiments.why.obstacles import BRIEF
 from cluster._experiments.why.processes import component_of
-from cluster._experiments.why.words import listed
 from cluster._world.decisions.words import sentence
 
 

@@ -11,6 +11,7 @@ from dataclasses import replace
 from itertools import takewhile
 
 from cluster._base.node_hosts import CONTROL_PLANE_ROLE
+from cluster._base.wording import counted, listed
 from cluster._experiments.why.answer import Step
 from cluster._experiments.why.causes import MAX_ALIKE, Causes
 from cluster._experiments.why.chain import Link, State, derived
@@ -19,7 +20,7 @@ from cluster._experiments.why.host_states import awaiting_role
 from cluster._experiments.why.ledger import LOSSES
 from cluster._experiments.why.obstacles import BRIEF, Span, instant
 from cluster._experiments.why.processes import kubelet_of
-from cluster._experiments.why.words import counted, listed, title
+from cluster._experiments.why.words import title
 from cluster._world.cpu.shortage import SHORT
 from cluster._world.decisions.values import Aspect, Saw
 

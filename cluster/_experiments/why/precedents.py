@@ -18,6 +18,7 @@ from itertools import islice
 from operator import attrgetter
 from typing import NamedTuple
 
+from cluster._base.wording import listed
 from cluster._experiments.why.answer import Answer, Message, Step
 from cluster._experiments.why.causes import Causes
 from cluster._experiments.why.chain import Link, State, derived, fault_link
@@ -27,7 +28,7 @@ from cluster._experiments.why.evidence import Fault
 from cluster._experiments.why.obstacles import Obstacle
 from cluster._experiments.why.own_messages import Moment, Passage, order_of
 from cluster._experiments.why.processes import Downtime
-from cluster._experiments.why.words import fault_clause, listed
+from cluster._experiments.why.words import fault_clause
 from cluster._world.decisions.values import Received, Silence
 
 _MOST_HOSTS = 12

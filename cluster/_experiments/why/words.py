@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
+from cluster._base.wording import counted, listed
 from cluster._experiments.history.effects import NOT_RUNNING, ON_LINKS, Effect, EffectKind
 from cluster._experiments.why.change_index import kind_of, name_of
 from cluster._experiments.why.evidence import Fault
@@ -55,16 +56,6 @@ _HITS = {
     "disk": "met the fault of its disk ({kind})",
     "api": "sent a request that met the fault of {dst} ({kind})",
 }
-
-
-def listed(names: Sequence[str], noun: str = "") -> str:
-    if len(names) > _MAX_LISTED + 1:
-        return f"{', '.join(names[:_MAX_LISTED])} and {len(names) - _MAX_LISTED} more {noun}".rstrip()
-    return f"{', '.join(names[:-1])} and {names[-1]}" if len(names) > 1 else "".join(names)
-
-
-def counted(number: int, noun: str) -> str:
-    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
 
 
 def title(subject: str) -> str:

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterable, Mapping
 
+from cluster._base.wording import first_few
 from cluster._kubernetes.api import meta, quantity, views
 from cluster._kubernetes.api.core.volume_views import SELECTED_NODE, reachable_from
 from cluster._kubernetes.scheduler import affinity, filters, volumes
@@ -37,9 +38,7 @@ class Refused:
 
 
 def _names(pods: Iterable[PodInfo]) -> str:
-    keys = sorted(pod.key for pod in pods)
-    rest = len(keys) - SHOWN
-    return ", ".join(keys[:SHOWN]) + (f" and {rest} more" if rest > 0 else "")
+    return first_few(sorted(pod.key for pod in pods), SHOWN)
 
 
 def _unschedulable(case: Refused, reason: str) -> str:

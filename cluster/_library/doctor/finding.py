@@ -51,7 +51,3 @@ def _of_all(finding: Finding, hosts: Sequence[str]) -> Finding:
     problem = f"each of {len(hosts)} hosts ({summary(hosts)}){finding.problem.removeprefix(finding.host)}"
     remedy = finding.remedy.replace(f" {finding.host}`", f" {' '.join(ranges(hosts))}`")
     return replace(finding, problem=problem, remedy=remedy)
-
-
-def some(names: Sequence[str], most: int = 3) -> str:
-    return ", ".join(names[:most]) + (f" and {len(names) - most} more" if len(names) > most else "")

@@ -11,8 +11,9 @@ from pathlib import Path
 from cluster._base.address_plan import LOOPBACK, PRIVATE, is_private
 from cluster._base.errors import UsageError
 from cluster._base.listing import matching
+from cluster._base.wording import first_few
 from cluster._library.connection.cluster_folder import SPEC, SPEC_COPY, load_spec, save_spec, suggest
-from cluster._library.doctor.finding import Finding, some
+from cluster._library.doctor.finding import Finding
 from cluster._library.lifecycle.certificates import KUBECONFIG, PKI
 from cluster._library.spec import audit_policy
 from cluster._world.proc.launch import is_running
@@ -122,7 +123,7 @@ def check_private(where: Path) -> Iterator[Finding]:
             path.chmod(path.stat().st_mode & 0o700)
 
     if shown:
-        text = f"other users have permissions on {some([str(path) for path in shown])}"
+        text = f"other users have permissions on {first_few([str(path) for path in shown])}"
         yield Finding("warning", "folder", text, suggest(where, "doctor --fix"), fix=hide)
 
 
@@ -143,5 +144,5 @@ def check_leftovers(layout: Layout) -> Iterator[Finding]:
 
     strays = [f"the process {name_of(pid)} (pid {pid})" for pid in with_variable(MARK, f"{root}/")]
     if strays or left:
-        text = f"a crash has left {some([*strays, *(path.name for path in left)])}"
+        text = f"a crash has left {first_few([*strays, *(path.name for path in left)])}"
         yield Finding("warning", "leftovers", text, suggest(root, "doctor --fix"), fix=remove)

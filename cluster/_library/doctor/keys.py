@@ -9,11 +9,12 @@ from pathlib import Path
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._base.listing import matching
+from cluster._base.wording import first_few
 from cluster._kubernetes.pki.certificate_store import CA, ENCRYPTION_FILE, SERVICE_ACCOUNT_KEY, CertificateStore
 from cluster._kubernetes.pki.names import FRONT_PROXY_CLIENT, KUBELET_CLIENT
 from cluster._kubernetes.pki.token_keys import TokenKeys
 from cluster._library.connection.cluster_folder import suggest
-from cluster._library.doctor.finding import Finding, some
+from cluster._library.doctor.finding import Finding
 from cluster._library.lifecycle.certificates import KUBECONFIG, PKI, certificate_requests, write_kubeconfig
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.transport.curve_keys import KeyPair
@@ -72,7 +73,7 @@ def _expiry(where: Path, spec: ClusterSpec, store: CertificateStore) -> Iterator
     for what, names in found.items():
         first = f"remove {store.cert_path(CA)}, " if CA in names else ""
         remedy = f"{first}{suggest(where, 'certs renew')}, then start the cluster again"
-        yield Finding("warning", "certificates", f"certificates {what}: {some(names)}", remedy)
+        yield Finding("warning", "certificates", f"certificates {what}: {first_few(names)}", remedy)
 
 
 def check_issued(where: Path, spec: ClusterSpec) -> Iterator[Finding]:
@@ -87,7 +88,7 @@ def check_issued(where: Path, spec: ClusterSpec) -> Iterator[Finding]:
     file = where / KUBECONFIG
     if bad:
         remedy = f"{suggest(where, 'certs renew')}, or the next `up`"
-        yield Finding("warning", "certificates", f"certificates that cannot be used: {some(bad)}", remedy)
+        yield Finding("warning", "certificates", f"certificates that cannot be used: {first_few(bad)}", remedy)
     elif not file.exists() or b64encode(store.read_pair(CA).cert) not in file.read_bytes():
         text = f"{file} " + ("does not have the cluster's authority" if file.exists() else "is missing")
         fix = partial(write_kubeconfig, where, spec, store)

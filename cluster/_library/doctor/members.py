@@ -4,9 +4,10 @@ from collections.abc import Iterator
 
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
+from cluster._base.wording import first_few
 from cluster._kubernetes.pki.certificate_store import ENCRYPTION_FILE, CertificateStore
 from cluster._library.connection.cluster_folder import suggest
-from cluster._library.doctor.finding import Finding, some
+from cluster._library.doctor.finding import Finding
 from cluster._library.doctor.membership import when_down
 from cluster._library.lifecycle.certificates import PKI
 from cluster._library.storage.disks import encrypted_values, from_backup, risk, state_of
@@ -49,7 +50,8 @@ async def check_objects(layout: Layout, spec: ClusterSpec, found: Survey) -> lis
 
 def _check_subnet(layout: Layout, spec: ClusterSpec, machine: StateMachine) -> Iterator[Finding]:
     if outside := sorted(name for name, subnet in service_subnets(machine.space).items() if subnet != spec.subnet):
-        text = f"these Services have addresses outside of the cluster's {spec.addresses.subnet_range}: {some(outside)}"
+        subnet = spec.addresses.subnet_range
+        text = f"these Services have addresses outside of the cluster's {subnet}: {first_few(outside)}"
         remedy = f"{when_down(layout, 'store recover --accept-data-loss')} moves them and keeps every object"
         yield Finding("error", "addresses", text, remedy)
 
@@ -66,7 +68,7 @@ def _check_encrypted(layout: Layout, machine: StateMachine) -> list[Finding]:
             "secrets",
             f"the key {key} is not in {store.directory / ENCRYPTION_FILE}",
             f"{suggest(where, 'secrets import COPY')}; if there is no copy, {suggest(where, f'secrets discard {key}')}",
-            f"without it, {some([name.removeprefix('/registry/') for name in names])} cannot be read",
+            f"without it, {first_few([name.removeprefix('/registry/') for name in names])} cannot be read",
         )
         for key, names in encrypted_values(machine).items()
         if key not in known

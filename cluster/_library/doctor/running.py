@@ -15,10 +15,11 @@ from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError
 from cluster._base.name_ranges import FEW, ranges
 from cluster._base.printable import printable
+from cluster._base.wording import first_few
 from cluster._kubernetes.topology import apiservers, members
 from cluster._library.connection.cluster_folder import hides_faults, suggest
 from cluster._library.connection.running_cluster import RunningCluster
-from cluster._library.doctor.finding import Finding, some
+from cluster._library.doctor.finding import Finding
 from cluster._library.injection.fault_list import beside_hosts, choices_beside_hosts, label, orphans_in
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.network.link import NAME as _DATA_PATH
@@ -86,14 +87,14 @@ def check_faults(where: Path, status: Status) -> Iterator[Finding]:
     yield from stopped_hosts(where, status)
     orphans = orphans_in(status)
     for fault in orphans:
-        text = f"{label(fault)} is left on {some(fault['src'])} by a program that has ended"
+        text = f"{label(fault)} is left on {first_few(fault['src'])} by a program that has ended"
         yield Finding("warning", "faults", text, suggest(where, "heal --all"))
     others = [fault for fault in beside_hosts(status) if fault not in orphans]
     if names := list(map(label, others)):
         words = "heal --all" if any("parts" in fault for fault in others) else "heal"
-        yield Finding("warning", "faults", f"in force: {some(names)}", suggest(where, words))
+        yield Finding("warning", "faults", f"in force: {first_few(names)}", suggest(where, words))
     if names := choices_beside_hosts(status):
-        yield Finding("warning", "faults", f"in force: {some(names)}", suggest(where, "heal --all"))
+        yield Finding("warning", "faults", f"in force: {first_few(names)}", suggest(where, "heal --all"))
 
 
 def stopped_hosts(where: Path, status: Status) -> Iterator[Finding]:
@@ -104,11 +105,11 @@ def stopped_hosts(where: Path, status: Status) -> Iterator[Finding]:
     hosts = {name: host for name, host in hosts.items() if name not in status.get("restarting", ())}
     if off := sorted({host["machine"] for host in status["hosts"].values()} - on):
         targets = _as_targets(off, [host["machine"] for host in status["hosts"].values()])
-        yield Finding("warning", "faults", f"powered off: {some(off)}", suggest(where, f"poweron {targets}"))
+        yield Finding("warning", "faults", f"powered off: {first_few(off)}", suggest(where, f"poweron {targets}"))
     for state, done, verb in (("dead", "killed", "restart"), ("stopped", "paused", "resume")):
         if names := [name for name, host in hosts.items() if host["state"] == state]:
             targets = _as_targets(names, list(status["hosts"]))
-            yield Finding("warning", "faults", f"{done}: {some(names)}", suggest(where, f"{verb} {targets}"))
+            yield Finding("warning", "faults", f"{done}: {first_few(names)}", suggest(where, f"{verb} {targets}"))
 
 
 def _as_targets(names: Sequence[str], among: Sequence[str]) -> str:
@@ -150,7 +151,7 @@ async def check_store(connected: RunningCluster, status: Status) -> list[Finding
     while not (leader := await store_leader(connected, status, PATIENCE)):
         if spec.etcd is None and 2 * len(running) <= len(names):
             text = f"the store has no leader: {len(running)} of {len(names)} members run"
-            remedy = f"bring back {some([n for n in names if n not in running])}"
+            remedy = f"bring back {first_few([n for n in names if n not in running])}"
             return [Finding("error", "store", text, remedy, why=_why_no_leader(where))]
         if connected.is_simulated:  # waiting for an election would move the cluster's time
             why, remedy = _why_no_leader(where), f"see {suggest(where, 'store status')}"
@@ -215,7 +216,10 @@ async def check_unreadable(running: RunningCluster, status: Status, timeout: flo
     back, restart = (suggest(running.folder, words) for words in ("secrets import COPY", "restart kind:apiserver"))
     return [
         Finding(
-            "error", "secrets", f"{some(names)} cannot be read: {why.partition('; ')[0]}", f"{back}, then {restart}"
+            "error",
+            "secrets",
+            f"{first_few(names)} cannot be read: {why.partition('; ')[0]}",
+            f"{back}, then {restart}",
         )
         for why, names in (found or {}).items()
     ]

@@ -5,12 +5,13 @@ from functools import partial
 from pathlib import Path
 
 from cluster._base.state_folder import IMAGES, RUNS, STATE, guard, is_open_to_git, open_folders, refuse_foreign
+from cluster._base.wording import first_few
 from cluster._containers.images.damage import AGAIN, damaged_images
 from cluster._containers.images.leftovers import leftovers
 from cluster._containers.images.prune import bytes_in, remove_leftovers
 from cluster._containers.images.registry import Registry
 from cluster._library.connection.cluster_folder import suggest
-from cluster._library.doctor.finding import Finding, some
+from cluster._library.doctor.finding import Finding
 
 
 def check_state_folder(where: Path) -> Iterator[Finding]:
@@ -22,7 +23,7 @@ def check_state_folder(where: Path) -> Iterator[Finding]:
         refuse_foreign(path)
     remedy, fix = suggest(where, "doctor --fix"), partial(guard, state)
     if shown := [str(path) for path in open_folders(state) if path != where]:  # `check_private` names that one
-        yield Finding("warning", "folder", f"other users have permissions on {some(shown, 5)}", remedy, fix=fix)
+        yield Finding("warning", "folder", f"other users have permissions on {first_few(shown, 5)}", remedy, fix=fix)
     if is_open_to_git(state):
         text = f"{state} has no .gitignore with the rule *, so `git add` would take the keys in it"
         yield Finding("warning", "folder", text, remedy, fix=fix)

@@ -5,8 +5,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from cluster._base.cluster_names import split
+from cluster._base.wording import first_few
 from cluster._library.connection.cluster_folder import suggest
-from cluster._library.doctor.finding import Finding, some
+from cluster._library.doctor.finding import Finding
 from cluster._world.proc.layout import Layout
 from cluster._world.proc.reason_files import hosts_in, last_mention
 from cluster._world.starvation import STARVED, measurement_text
@@ -54,7 +55,7 @@ def failovers_by_starvation(where: Path, evidence: Evidence, since: float) -> It
     count = "1 failover" if len(subjects) == 1 else f"{len(subjects)} failovers"
     problem = (
         f"your machine was too busy, and caused {count} in the last {RECENT / 60:g} minutes "
-        f"({some(sorted(set(subjects)))}): {measurement_text(wait_ratio)}"
+        f"({first_few(sorted(set(subjects)))}): {measurement_text(wait_ratio)}"
     )
     restart = f"{suggest(where, 'down')} and {suggest(where, 'up --profile kubernetes')}"
     yield Finding("warning", "machine", problem, f"stop other work, or get longer timeouts with {restart}")

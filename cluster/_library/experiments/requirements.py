@@ -8,6 +8,7 @@ from cluster._base.errors import UsageError
 from cluster._base.libraries import install_command
 from cluster._base.program import command_line
 from cluster._base.state_search import find_images
+from cluster._base.wording import plural
 from cluster._containers.images.catalogue import CATALOGUE
 from cluster._containers.images.reference import Reference
 from cluster._containers.images.registry import REGISTRY, Registry
@@ -49,10 +50,10 @@ def check_requirements(scenario: Scenario, cluster: Path | None = None) -> None:
     folder = None if state.parent == Path.cwd() else state.parent
     registry = Registry(state / REGISTRY)
     images = _missing_images(scenario, cluster, registry) if scenario.real_images else []
-    needs = [f"the real image{'s' * (len(images) > 1)} {', '.join(images)}"] if images else []
+    needs = [f"the real {plural('image', len(images))} {', '.join(images)}"] if images else []
     commands = [_command_for(image, registry, folder) for image in images]
     if extras := missing_extras(scenario):
-        needs.append(f"the extra{'s' * (len(extras) > 1)} {', '.join(extras)} for its clients")
+        needs.append(f"the {plural('extra', len(extras))} {', '.join(extras)} for its clients")
         commands.append(install_command(extras))
     if needs:
         remedy = "\n    ".join(["run this first:", *commands])

@@ -12,11 +12,11 @@ from typing import Any, Literal
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
 from cluster._base.program import command_line
+from cluster._base.wording import counted
 from cluster._experiments.campaign import seeds as seed_ranges
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.sweep import simulate_each
 from cluster._experiments.checkers.checker import Measure
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution import known_secrets
 from cluster._experiments.execution.cluster_setup import check_supported, unrepeatable

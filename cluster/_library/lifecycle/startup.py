@@ -10,10 +10,11 @@ from cluster._base.backoff import Backoff
 from cluster._base.config import OWN_KEY_SPACE, ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._base.listing import matching
+from cluster._base.wording import first_few
 from cluster._kubernetes.topology import members, upstream_programs
 from cluster._library.connection.cluster_folder import SPEC, has_run, save_spec, suggest
 from cluster._library.connection.running_cluster import RunningCluster
-from cluster._library.doctor.finding import Finding, some
+from cluster._library.doctor.finding import Finding
 from cluster._library.notices import notice
 from cluster._world.proc.child import BEGUN, LISTENING, RECOVERED
 from cluster._world.proc.layout import Layout
@@ -99,9 +100,9 @@ async def wait_started(running: RunningCluster, names: Sequence[str]) -> None:
             break
         await asyncio.sleep(delay)
     if ended := [name for name, host in hosts.items() if host["state"] == "exited" and not host.get("restarts")]:
-        others = f" (nor did {some(ended[1:])})" if ended[1:] else ""
+        others = f" (nor did {first_few(ended[1:])})" if ended[1:] else ""
         rest = "hosts" if running.is_simulated else "processes"
         remedy = f"the other {rest} go on; see {suggest(running.folder, 'doctor')}"
         raise StartError(f"{ended[0]} did not start{others}: {hosts[ended[0]]['reason']}", remedy)
     if late:
-        notice(f"warning: still starting after {START_LIMIT:g} s: {some(late)}")
+        notice(f"warning: still starting after {START_LIMIT:g} s: {first_few(late)}")

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from cluster._base.cluster_names import HUB, split
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted
 from cluster._library.connection.context import LiveContext
 from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.lifecycle.certificates import KUBECONFIG

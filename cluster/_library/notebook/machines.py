@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 
 from cluster._base.cluster_names import split
 from cluster._base.name_ranges import in_order, summary
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted
 from cluster._experiments.execution.context import CLIENTS, OBSERVER
 from cluster._library.connection.running_cluster import CLIENT_MACHINE
 from cluster._world.interface import HostStatus

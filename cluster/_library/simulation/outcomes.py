@@ -12,6 +12,7 @@ from zlib import crc32
 
 from cluster._base.durable import replace_file
 from cluster._base.printable import printable
+from cluster._base.wording import aligned
 from cluster._experiments.why.evidence import Evidence
 from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.meta import name_of, namespace_of
@@ -99,8 +100,7 @@ def _table(differences: Mapping[str, tuple[str, str]]) -> list[str]:
     if not differences:
         return ["No host, leader, node or workload differs. Other objects are not compared."]
     rows = [("WHAT", "OTHER", "PRESENT"), *((name, *pair) for name, pair in differences.items())]
-    first, second = (max(len(row[column]) for row in rows) for column in (0, 1))
-    return [f"{name:<{first}}   {other:<{second}}   {present}" for name, other, present in rows]
+    return aligned(rows)
 
 
 def outcome_of(

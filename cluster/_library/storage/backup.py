@@ -21,7 +21,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._base.listing import entries
 from cluster._base.overwriting import begins_with, require_new, require_room
 from cluster._base.printable import printable
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted, first_few
 from cluster._experiments.execution.backups import OLD_BACKUP, Backup, open_backup, restored_disk
 from cluster._experiments.scenario.actions import MOST_BUMP
 from cluster._kubernetes.pki.certificate_store import CA, ENCRYPTION_FILE, CertificateStore
@@ -29,7 +29,6 @@ from cluster._kubernetes.topology import members
 from cluster._library.connection.cluster_folder import SPEC, load_spec, save_spec, suggest
 from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.connection.store_clients import raft_only
-from cluster._library.doctor.finding import some
 from cluster._library.doctor.machine import check_ports
 from cluster._library.lifecycle.certificates import DAYS, PKI, import_keys
 from cluster._library.spec import audit_policy
@@ -128,7 +127,7 @@ def inspect(path: Path) -> dict[str, Any]:
     spec, claims = setup.spec if setup else infer_spec(machine.space), bound_claims(machine.space)
     warnings = [] if setup else [_inferred(spec)]
     if claims:
-        warnings.append(f"the data of these claims is not in the backup: {some(claims, MOST_NAMED)}")
+        warnings.append(f"the data of these claims is not in the backup: {first_few(claims, MOST_NAMED)}")
     return {
         "file": str(path),
         "cluster": head.cluster,
@@ -332,12 +331,12 @@ async def restore_cluster(
         warnings.append(_replacements_left_out(where, left_out))
     if old.federation and spec.federation and (absent := [*old.federation.members.keys() - spec.federation.members]):
         join = suggest(where, "federation join NAME")
-        warnings.append(f"members are not in a hub's backup: {some(sorted(absent))}; after `up`, {join} adds each")
+        warnings.append(f"members are not in a hub's backup: {first_few(sorted(absent))}; after `up`, {join} adds each")
     if claims:
         kept = (
             "the disks that are in the folder, or to empty ones" if (where / "containers").exists() else "empty disks"
         )
-        warnings.append(f"these claims will be bound to {kept}: {some(claims, MOST_NAMED)}")
+        warnings.append(f"these claims will be bound to {kept}: {first_few(claims, MOST_NAMED)}")
     warnings += unreadable_values(where, file, needed)
     notes = [f"it has {describe(spec)}", NOT_IN_IT]
     return {
@@ -356,7 +355,7 @@ def moved_addresses(move: AddressMove, spec: ClusterSpec) -> list[str]:
     old = " and ".join(replace(spec.addresses, subnet=source).subnet_range for source in move.sources)
     said = [f"the addresses of Services, nodes and pods are moved from {old} to {spec.addresses.subnet_range}"]
     if move.left:
-        said.append(f"these objects still name an old address, so edit them: {some(move.left, MOST_NAMED)}")
+        said.append(f"these objects still name an old address, so edit them: {first_few(move.left, MOST_NAMED)}")
     return said
 
 

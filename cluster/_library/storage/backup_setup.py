@@ -11,6 +11,7 @@ from cluster._base import timers
 from cluster._base.addresses import machine_ip
 from cluster._base.config import PROFILES, WORKER_CAPACITY, ClusterSpec, default_pack, parse, stored_spec
 from cluster._base.errors import UsageError
+from cluster._base.wording import counted
 from cluster._kubernetes.addons import ingress, kube_dns
 from cluster._kubernetes.api.kubelet_settings import settings_of
 from cluster._kubernetes.api.scheduling.configuration import profiles_of
@@ -69,8 +70,8 @@ def describe(spec: ClusterSpec) -> str:
     """The cluster in a few words, such as "3 masters, 2 workers, subnet 61, profile fast, zones a,b, dns"."""
     count = len(workers(spec))
     words = [
-        f"{spec.masters} master{'s' * (spec.masters != 1)}",
-        f"{count} worker{'s' * (count != 1)}",
+        counted(spec.masters, "master"),
+        counted(count, "worker"),
         f"subnet {spec.subnet}",
         f"profile {spec.profile}",
     ]

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
+from cluster._base.wording import listed
 from cluster._experiments.scenario.parse_context import gateway_kind
 from cluster._kubernetes.api.kinds import KINDS, may_be_custom
 from cluster._kubernetes.api.meta import Object, dict_or_empty, labels_of
@@ -27,7 +28,6 @@ from cluster._survive.application.model import (
     scale_target,
 )
 from cluster._survive.application.unread import Unread, object_name
-from cluster._survive.phrases import listed
 
 _CONTROLLERS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet")
 _SAME_FIELDS = (

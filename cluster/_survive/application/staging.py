@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from cluster._base.address_plan import USERS_MACHINE
+from cluster._base.wording import listed
 from cluster._containers.simulated.manifest import START_SECONDS
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.core.volume_views import NETWORK_DRIVER, ZONAL
@@ -33,7 +34,6 @@ from cluster._survive.application.placement import HOSTNAME, PREFERRED, REQUIRED
 from cluster._survive.application.pod_staging import PodStaging
 from cluster._survive.application.routes import WEBHOOK_KINDS, webhooks_of
 from cluster._survive.application.topology import Topology, topology_of
-from cluster._survive.phrases import listed
 
 SIMULATED_MARK = START_SECONDS
 """Staging for the simulator gives containers this variable, so a file of such objects can be recognised."""

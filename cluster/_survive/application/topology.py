@@ -6,12 +6,13 @@ from dataclasses import dataclass, field
 from itertools import chain, zip_longest
 
 from cluster._base.errors import UsageError
+from cluster._base.wording import listed
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import Object, labels_of, name_of
 from cluster._survive.application import placement
 from cluster._survive.application.model import Application, Workload
 from cluster._survive.application.placement import HOSTNAME, ZONE_KEYS
-from cluster._survive.phrases import grouped, listed
+from cluster._survive.phrases import grouped
 
 MOST_ZONES, MOST_NODES = 9, 60
 _USUAL_ZONES = 3

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from cluster._base.errors import UsageError
+from cluster._base.wording import listed
 from cluster._survive.application import request_kinds
 from cluster._survive.application.daemons import daemon_sets, variants_apart
 from cluster._survive.application.model import Application, Ref, Service, Workload
@@ -18,7 +19,7 @@ from cluster._survive.application.unread import refuse_unread
 from cluster._survive.application.yaml_files import OBJECTS, to_yaml
 from cluster._survive.causes.kinds import mistakes_in
 from cluster._survive.causes.kinds.kind import Mistake, Reading
-from cluster._survive.phrases import by_key, listed
+from cluster._survive.phrases import by_key
 from cluster._survive.refusals import refuse_all
 from cluster._survive.trials import judging, scenarios
 from cluster._survive.trials.executor import Executor

@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted
 from cluster._survive.application.model import Ref, Service
 from cluster._survive.application.setup import Setup
 from cluster._survive.causes.diagnosis import Diagnosis

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
+from cluster._base.wording import listed
 from cluster._survive.application import daemons
 from cluster._survive.application.model import Ref
 from cluster._survive.application.setup import Setup
@@ -13,7 +14,7 @@ from cluster._survive.causes.first_run import FirstRun
 from cluster._survive.causes.kinds.kind import Mend
 from cluster._survive.patches.daemon_proofs import DaemonProver
 from cluster._survive.patches.proofs import Prover
-from cluster._survive.phrases import by_key, distinct, listed
+from cluster._survive.phrases import by_key, distinct
 from cluster._survive.report.result import Nodes
 from cluster._survive.trials import grounds
 from cluster._survive.trials.cells import Cell

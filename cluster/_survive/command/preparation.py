@@ -10,7 +10,7 @@ from pathlib import Path
 
 from cluster._base.address_plan import PRIVATE
 from cluster._base.errors import UsageError
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted
 from cluster._library.experiments.pod_network_choice import described
 from cluster._library.real_hunt import load
 from cluster._survive.application import stand_ins

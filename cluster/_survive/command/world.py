@@ -7,6 +7,7 @@ from cluster._base.address_plan import LOOPBACK, PRIVATE
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line
 from cluster._base.state_search import find_images
+from cluster._base.wording import listed
 from cluster._containers.images.catalogue import CATALOGUE, why_missing
 from cluster._containers.images.entry_point import is_absent, short_name
 from cluster._containers.images.reference import Reference
@@ -17,7 +18,6 @@ from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import Object
 from cluster._library.experiments.pod_network_choice import best_pod_network, described, require_private_network
 from cluster._survive.application.model import Application
-from cluster._survive.phrases import listed
 from cluster._world.proc.platform import IS_LINUX, require_linux
 
 

@@ -10,10 +10,11 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
 from cluster._base.errors import UsageError
+from cluster._base.wording import listed
 from cluster._survive.application.model import Application, Ref, Workload
 from cluster._survive.application.topology import Topology
 from cluster._survive.cuts.result import MAJORITY, MINORITY, Worker
-from cluster._survive.phrases import by_key, grouped, listed
+from cluster._survive.phrases import by_key, grouped
 from cluster._survive.trials.observation import Observation, PodLife
 from cluster._survive.trials.partition_record import PREFIX
 

@@ -2,9 +2,10 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from cluster._base.wording import listed
 from cluster._survive.cuts.plan import KINDS
 from cluster._survive.cuts.result import CHANGES, MAJORITY, MINORITY, Answer, Availability, CutResult, Fate, Side
-from cluster._survive.phrases import by_key, distinct, listed
+from cluster._survive.phrases import by_key, distinct
 
 SIDE_NAMES = {MAJORITY: "Majority", MINORITY: "Behind the cut"}
 _CHANGE_NAMES = {"scaling": "Scaling", "rollout": "A rollout", "autoscaler": "An autoscaler"}

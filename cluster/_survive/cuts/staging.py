@@ -3,10 +3,10 @@
 from dataclasses import replace
 
 from cluster._base.address_plan import AddressPlan
+from cluster._base.wording import listed
 from cluster._kubernetes.api.meta import Object, deep_copy
 from cluster._survive.application.model import BATCH_KINDS, Application, Manifest, Ref
 from cluster._survive.application.options import Options
-from cluster._survive.phrases import listed
 
 _SIMULATED_SUBNET = 77
 _AT_WORK = ["sleep", "86400"]

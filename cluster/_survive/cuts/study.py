@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted, listed
 from cluster._survive.application.model import BATCH_KINDS, Application, Ref
 from cluster._survive.application.options import STARTUP, Options
 from cluster._survive.application.setup import Setup
@@ -18,7 +18,6 @@ from cluster._survive.cuts.plan import Cut, Wishes
 from cluster._survive.cuts.reactions import Reactions
 from cluster._survive.cuts.result import AUTOSCALER, CHANGES, SIDES, Answer, ChangeOutcome, CutResult, Side, Worker
 from cluster._survive.cuts.scenarios import Writer, side_name
-from cluster._survive.phrases import listed
 from cluster._survive.report.entrances import roles_of
 from cluster._survive.trials import grounds
 from cluster._survive.trials.executor import Executor, Step

@@ -3,7 +3,7 @@
 import textwrap
 
 from cluster._base.printable import printable
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted
 from cluster._survive.cuts import sentences
 from cluster._survive.cuts.result import MAJORITY, Answer, CutResult
 

@@ -9,7 +9,7 @@ on a field that these patches change.
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application.model import Application, Ref
 from cluster._survive.application.setup import Setup

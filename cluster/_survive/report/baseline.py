@@ -6,10 +6,10 @@ from typing import Any, NamedTuple
 
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
+from cluster._base.wording import listed
 from cluster._survive.application.daemons import DAEMON_SET
 from cluster._survive.application.model import Application
 from cluster._survive.application.options import names_of
-from cluster._survive.phrases import listed
 from cluster._survive.report.entrances import chains_from
 from cluster._survive.report.provenance import Provenance
 from cluster._survive.report.result import FORMAT, Role

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from cluster._base.printable import printable
+from cluster._base.wording import listed
 from cluster._kubernetes.api.meta import name_of
 from cluster._survive.application.options import Judge
 from cluster._survive.application.yaml_files import to_yaml
@@ -14,7 +15,7 @@ from cluster._survive.causes.kinds import CAUSES, mistakes_in
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
 from cluster._survive.patches.mending import Value
 from cluster._survive.patches.proofs import patch_file
-from cluster._survive.phrases import distinct, grouped, listed
+from cluster._survive.phrases import distinct, grouped
 from cluster._survive.report.result import Finding
 from cluster._survive.trials import grounds
 from cluster._survive.trials.cells import Incident

@@ -1,7 +1,7 @@
 """Formats one harm, for a cell of the table, a sentence or a line of progress."""
 
 from cluster._base.printable import printable
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted
 from cluster._survive.trials.cells import Cell
 from cluster._survive.trials.executor import Step
 from cluster._survive.trials.harm import Harm

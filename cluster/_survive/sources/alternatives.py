@@ -6,7 +6,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cluster._base.prefixes import common_prefix_length
-from cluster._survive.phrases import by_key, distinct, grouped, listed
+from cluster._base.wording import listed
+from cluster._survive.phrases import by_key, distinct, grouped
 from cluster._survive.sources.charts import as_argument
 
 Claims = Mapping[Path, Mapping[Hashable, object]]

@@ -10,8 +10,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from cluster._base.errors import UsageError
+from cluster._base.wording import listed
 from cluster._kubernetes.api.meta import Object
-from cluster._survive.phrases import distinct, listed
+from cluster._survive.phrases import distinct
 from cluster._survive.sources import alternatives, chart_remedies, kustomizations, templates, variants
 from cluster._survive.sources.alternatives import Alternative, Undecided
 from cluster._survive.sources.charts import Helm

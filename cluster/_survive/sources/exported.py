@@ -4,13 +4,13 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
+from cluster._base.wording import listed
 from cluster._kubernetes.api import meta
 from cluster._kubernetes.api.kinds import KINDS, may_be_custom
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty
 from cluster._survive.application import stand_ins
 from cluster._survive.application.model import CLAIM, Manifest, Ref, field_at
 from cluster._survive.application.staging import strip_addresses
-from cluster._survive.phrases import listed
 
 _RECORDS = (
     *("Event", "ControllerRevision", "Lease", "ComponentStatus", "CSINode", "VolumeAttachment"),

@@ -8,10 +8,10 @@ from pathlib import Path
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
+from cluster._base.wording import listed
 from cluster._library.objects.manifests import SUFFIXES
 from cluster._survive.application.model import DECISIVE_KINDS
 from cluster._survive.application.unread import Unread
-from cluster._survive.phrases import listed
 from cluster._survive.sources.scope import Scope
 
 _NO_MANIFESTS = "Left out, because they are no manifests: {}."

@@ -12,13 +12,14 @@ from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._base.listing import matching
 from cluster._base.program import program
+from cluster._base.wording import listed
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.meta import Object, dict_or_empty
 from cluster._library.objects import manifests
 from cluster._library.objects.kinds import DEFINITION
 from cluster._survive.application.model import Manifest
 from cluster._survive.application.unread import Unread, refuse_unread
-from cluster._survive.phrases import distinct, listed
+from cluster._survive.phrases import distinct
 from cluster._survive.refusals import refuse_all
 from cluster._survive.sources import chart_remedies, charts, empty_charts, exported, kustomizations
 from cluster._survive.sources.alternatives import Alternative, Undecided

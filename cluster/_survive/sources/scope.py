@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from cluster._base.wording import listed
 from cluster._survive.application.unread import Unread, beginnings
-from cluster._survive.phrases import listed
 
 
 @dataclass(frozen=True, slots=True)

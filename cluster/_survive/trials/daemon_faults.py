@@ -8,12 +8,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from cluster._base.wording import listed
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application import daemons
 from cluster._survive.application.daemons import NEIGHBOURS, NEW_WORKER, POOL_TAINT
 from cluster._survive.application.model import PROBES, Ref, Workload
 from cluster._survive.application.setup import Setup
-from cluster._survive.phrases import listed
 from cluster._survive.trials.faults import FAULTS, Course, Entry, Fault, is_ready, rollout_restart, rolls_out
 from cluster._survive.trials.scenarios import Trial, daemons_on, document_of
 

@@ -4,12 +4,12 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from typing import Literal
 
+from cluster._base.wording import listed
 from cluster._survive.application.disks import disks_of
 from cluster._survive.application.model import Ref, Workload
 from cluster._survive.application.options import STARTUP
 from cluster._survive.application.pod_timing import pre_stop_sleep
 from cluster._survive.application.setup import Setup
-from cluster._survive.phrases import listed
 from cluster._survive.trials.daemon_faults import BROKEN_AFTER
 from cluster._survive.trials.faults import FAULTS
 from cluster._survive.trials.harm import Harm

@@ -8,6 +8,7 @@ from typing import Any, Literal
 
 from cluster._base.address_plan import LOOPBACK
 from cluster._base.units import format_duration, parse_duration
+from cluster._base.wording import listed
 from cluster._experiments.scenario.model import COMMAND
 from cluster._survive.application.daemons import daemon_sets
 from cluster._survive.application.model import ADDRESS, Ref, Service, Workload, patience
@@ -15,7 +16,7 @@ from cluster._survive.application.pod_timing import start_delay
 from cluster._survive.application.request_kinds import Question
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.staging import asked_name
-from cluster._survive.phrases import by_key, listed
+from cluster._survive.phrases import by_key
 from cluster._survive.trials.faults import FAULTS, Course, Entry, first_answer, is_ready, throttled_time, warm_up
 from cluster._survive.trials.observation import JUDGE, RATE, Observation
 

@@ -3,6 +3,8 @@
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from cluster._base.wording import counted
+
 Facts = Mapping[str, Any]
 _PAST = {"create": "created", "update": "changed", "patch": "changed", "delete": "deleted"}
 
@@ -23,13 +25,9 @@ def _never_evicted(facts: Facts) -> str:
     return f"does not evict {facts['name']}, {which} {_toleration(facts)}"
 
 
-def _count(number: int, noun: str) -> str:
-    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
-
-
 def _pods(facts: Facts) -> str:
     first, others = facts["pods"][0], facts["count"] - 1
-    return f"{first} and {_count(others, 'other pod')}" if others else str(first)
+    return f"{first} and {counted(others, 'other pod')}" if others else str(first)
 
 
 def _set_rolled(facts: Facts) -> str:
@@ -91,7 +89,7 @@ SENTENCES: Mapping[str, str | Callable[[Facts], str]] = {
     "daemon-backs-off": "waits {seconds:g} s to replace {pod}, since pods keep failing on {node}",
     # Jobs and CronJobs
     "suspended": "starts nothing for {name} while it is suspended",
-    "job-backs-off": lambda f: f"delays the next pod of Job {f['name']}, after {_count(f['failures'], 'failed pod')}",
+    "job-backs-off": lambda f: f"delays the next pod of Job {f['name']}, after {counted(f['failures'], 'failed pod')}",
     "job-awaits-end": "does not replace {pod} until it has ended, by the podReplacementPolicy",
     "job-pod-surplus": "deleted {name}, which Job {owner} no longer needed",
     "job-pod-stopped": "deleted {name}, since Job {owner} had ended with {outcome}",

@@ -1,7 +1,9 @@
 """The sentences for the decisions of the store's members, the apiservers and the candidates for Leases."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from typing import Any
+
+from cluster._base.wording import in_series
 
 Facts = Mapping[str, Any]
 
@@ -19,10 +21,6 @@ _SYMPTOMS = {
 }
 
 
-def _listed(names: Sequence[str]) -> str:
-    return f"{', '.join(names[:-1])} and {names[-1]}" if len(names) > 1 else "".join(names)
-
-
 def _seconds(facts: Facts) -> str:
     seconds = facts["seconds"]
     return f"{round(seconds, 2 if seconds < 1 else 1):g} s"
@@ -33,7 +31,7 @@ def _timeout(facts: Facts) -> str:
 
 
 def _no_majority(facts: Facts) -> str:
-    silent, refused = _listed(facts["silent"]), _listed(facts["refused"])
+    silent, refused = in_series(facts["silent"]), in_series(facts["refused"])
     if silent and refused:
         return f"cannot be elected: it gets no answer from {silent}, and no vote from {refused}"
     if silent:
@@ -44,7 +42,7 @@ def _no_majority(facts: Facts) -> str:
 def _pre_vote(facts: Facts) -> str:
     if not facts["voters"]:
         return "passed the pre-vote as the only voter"
-    return f"learnt in a pre-vote that {_listed(facts['voters'])} would vote for it"
+    return f"learnt in a pre-vote that {in_series(facts['voters'])} would vote for it"
 
 
 def _term(facts: Facts) -> str:
@@ -64,7 +62,7 @@ def _vote_refused(facts: Facts) -> str:
 def _won(facts: Facts) -> str:
     if not facts["voters"]:
         return f"became leader in term {facts['term']} as the only voter"
-    return f"became leader in term {facts['term']} with the votes of {_listed(['itself', *facts['voters']])}"
+    return f"became leader in term {facts['term']} with the votes of {in_series(['itself', *facts['voters']])}"
 
 
 def _truncate(facts: Facts) -> str:
@@ -75,17 +73,17 @@ def _truncate(facts: Facts) -> str:
 
 
 def _lost_quorum(facts: Facts) -> str:
-    return f"got no answer from {_listed(facts['silent'])} for {_seconds(facts)}, and stepped down"
+    return f"got no answer from {in_series(facts['silent'])} for {_seconds(facts)}, and stepped down"
 
 
 def _no_commit(facts: Facts) -> str:
     if not facts["missing"]:
         return f"cannot commit entry {facts['index']}, which no majority has on disk yet"
-    return f"cannot commit entry {facts['index']}: it has no acknowledgement from {_listed(facts['missing'])}"
+    return f"cannot commit entry {facts['index']}: it has no acknowledgement from {in_series(facts['missing'])}"
 
 
 def _commit(facts: Facts) -> str:
-    members = _listed(facts["members"])
+    members = in_series(facts["members"])
     if earlier := facts.get("earlier_term"):
         return f"committed entry {facts['index']} of the earlier term {earlier} by counting its copies on {members}"
     if facts["stalled"]:
@@ -97,7 +95,7 @@ def _requests_fail(facts: Facts) -> str:
     servers: dict[str, list[str]] = {}
     for server, symptom in facts["servers"].items():
         servers.setdefault(symptom, []).append(server)
-    return ", and ".join(_SYMPTOMS[symptom].format(_listed(names)) for symptom, names in servers.items())
+    return ", and ".join(_SYMPTOMS[symptom].format(in_series(names)) for symptom, names in servers.items())
 
 
 def _lease_acquired(facts: Facts) -> str:
@@ -117,7 +115,7 @@ def _lease_lost(facts: Facts) -> str:
 
 
 def _eviction_refused(facts: Facts) -> str:
-    budgets = _listed([budget.rpartition("/")[2] for budget in facts["budgets"]])
+    budgets = in_series([budget.rpartition("/")[2] for budget in facts["budgets"]])
     if len(facts["budgets"]) > 1:
         return f"refused to evict {facts['name']}, which the budgets {budgets} all select"
     counts = f"needs {facts['needs']} of its pods healthy, and has {facts['healthy']}"

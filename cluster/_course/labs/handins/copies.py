@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import NamedTuple
 
+from cluster._base.wording import first_few
 from cluster._course.labs.definition import Lab, load_lab, shipped_folders
 from cluster._course.labs.ours import our_text, sources
 from cluster._course.labs.submission import Submission
@@ -118,8 +119,7 @@ def _remarks_on_partners(number: int, partners: Sequence[Mapping[int, _Likeness]
 
 
 def _listed(names: Sequence[str]) -> str:
-    more = f" and {len(names) - _MOST_NAMED} more" if len(names) > _MOST_NAMED else ""
-    return " and ".join(names[:_MOST_NAMED]) + more
+    return first_few(names, _MOST_NAMED, " and ")
 
 
 # ── shapes ───────────────────────────────────────────────────────────────────────────────────────────────────

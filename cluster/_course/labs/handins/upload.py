@@ -6,6 +6,7 @@ from pathlib import Path
 
 from cluster._base.errors import UsageError
 from cluster._base.overwriting import require_new
+from cluster._base.wording import counted
 from cluster._course.labs.definition import Lab
 from cluster._course.labs.grading import Grade
 from cluster._course.labs.handins import gradebook
@@ -15,7 +16,6 @@ from cluster._course.labs.handins.roster import Roster, Student
 from cluster._course.labs.handins.students import Row
 from cluster._course.labs.handout import new_folder
 from cluster._course.labs.process.client import one_line
-from cluster._experiments.checkers.numbers import counted
 
 GRADEBOOK, FEEDBACK = "gradebook.csv", "feedback.zip"
 _WAYS = {

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from math import inf
 from typing import Any, Self
 
+from cluster._base.wording import plural
 from cluster._course.labs.process.values import decode, encode
 from cluster._course.labs.search.world import BrokenRule, Hosts, Scope, Step, World
 from cluster._course.labs.shells.once import Client, ClientShell, ServerShell, receipt
@@ -145,5 +146,5 @@ class OnceWorld(World):
 
     def views(self) -> list[str]:
         waits = ["waits for a result" if caller.operation else "has its result" for caller in self.callers]
-        executed = f"the server has executed {len(self._executed)} operation{'s' * (len(self._executed) != 1)}"
+        executed = f"the server has executed {len(self._executed)} {plural('operation', len(self._executed))}"
         return [executed, *(f"{name} {text}" for name, text in zip(CLIENTS, waits, strict=True))]

@@ -2,10 +2,11 @@
 
 from collections.abc import Iterable, Mapping
 
+from cluster._base.wording import in_series
+
 
 def listed(items: Iterable[str], empty: str = "nothing") -> str:
-    *first, last = list(items) or [empty]
-    return f"{', '.join(first)} and {last}" if first else last
+    return in_series(list(items) or [empty])
 
 
 def counted(noun: str, items: Iterable[str]) -> str:

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from cluster._base.errors import StatusError
+from cluster._base.wording import capitalized
 from cluster._entrances.cli import output as out
 from cluster._experiments.history.secret_values import Secrets
 from cluster._kubernetes.api.kinds import Kind
@@ -145,7 +146,7 @@ def _toleration(t: Object) -> str:
 
 def _conditions(status: Object, columns: Sequence[str]) -> list[str] | str:
     rows = [[c.get(k, "") for k in columns] for c in status.get("conditions", [])]
-    return _table([c[0].upper() + c[1:] for c in columns], rows) if rows else NONE
+    return _table([capitalized(c) for c in columns], rows) if rows else NONE
 
 
 def _table(columns: Sequence[str], rows: Iterable[Sequence[Any]]) -> list[str]:
@@ -171,7 +172,7 @@ def _node(obj: Object) -> list[Section]:
 
 def _words(name: str) -> str:
     """ "Kernel Version" of kernelVersion."""
-    return re.sub(r"(?<=[a-z])(?=[A-Z])", " ", name[:1].upper() + name[1:]).replace("Os ", "OS ")
+    return re.sub(r"(?<=[a-z])(?=[A-Z])", " ", capitalized(name)).replace("Os ", "OS ")
 
 
 def _selector(spec: Object) -> str:

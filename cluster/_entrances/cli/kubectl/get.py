@@ -9,6 +9,7 @@ from typing import Any
 import click
 
 from cluster._base.errors import StatusError, UsageError
+from cluster._base.wording import widths_of
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.kubectl.objects import namespace_options, print_error, scope
 from cluster._entrances.cli.session import command
@@ -195,7 +196,7 @@ async def _get_tables(
         if rows:
             if printed:
                 print()
-            seen.widths = out.widths_of([columns, *rows])
+            seen.widths = widths_of([columns, *rows])
             print(out.render_table(columns, rows, header=view.headers), flush=True)
             printed = True
     if not printed and not wanted[0].name:
@@ -269,7 +270,7 @@ def _print_change(kind: Kind, obj: Object, view: GetOptions, seen: WatchPosition
     row = _row([str(c) for c in rows[0]], brief, kind, view, False)
     columns = _columns(columns, kind, view)
     header = not seen.widths and view.headers
-    seen.widths = out.widths_of([columns, row], seen.widths)
+    seen.widths = widths_of([columns, row], seen.widths)
     print(out.render_table(columns, [row], header=header, least=seen.widths), flush=True)
 
 

@@ -8,9 +8,9 @@ from typing import Any
 import click
 
 from cluster._base.errors import UsageError
+from cluster._base.wording import counted
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.execution.backups import OLD_BACKUP
 from cluster._library.connection.cluster_folder import folder, own_folder, suggest
 from cluster._library.connection.running_cluster import RunningCluster

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from cluster._base.errors import UsageError
+from cluster._base.wording import counted
 from cluster._entrances.testing.stale_cache.aimed import AimedFaults
 from cluster._entrances.testing.stale_cache.cases import (
     FAMILIES,
@@ -24,7 +25,6 @@ from cluster._entrances.testing.stale_cache.pod import Workload
 from cluster._entrances.testing.stale_cache.steps import Step, read_steps
 from cluster._entrances.testing.stale_cache.trial import Options, StepFault, Stopped, Trial, Violated
 from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
-from cluster._experiments.checkers.numbers import counted
 from cluster.testing.cluster import Cluster
 
 HEALTHY = "no-fault"

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import Any, Literal
 
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted
 from cluster._kubernetes.api.kinds import KINDS, kind_key
 from cluster._kubernetes.api.meta import Object, key_of, namespace_of, revision_of, uid_of
 

@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from cluster._base.errors import StatusError
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted
 from cluster._kubernetes.apiserver.rest.serialization import protobuf
 
 ALREADY_SO = (("POST", 409), ("DELETE", 404))

@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 
 from cluster._base.errors import REASONS
+from cluster._base.wording import counted
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.clients.left_out import LeftOut
 from cluster._experiments.checkers.clients.requests import (
@@ -35,7 +36,7 @@ from cluster._experiments.checkers.fault_windows import (
     is_on_side,
     side_of,
 )
-from cluster._experiments.checkers.numbers import apart, counted, percent
+from cluster._experiments.checkers.numbers import apart, percent
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.checkers.own_clients import report_of
 from cluster._experiments.checkers.partition_sides import place_of_clients

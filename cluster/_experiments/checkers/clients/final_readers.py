@@ -6,7 +6,7 @@ The runner reads again while the readers disagree, so only the last final read o
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted, first_few, in_series
 from cluster._experiments.history.record import FINAL_MODE, Operation
 
 READ_BY_ALL = ("register", "append", "set", "counter", "bank", "rw-register")
@@ -76,5 +76,4 @@ def _values_read(o: Operation) -> Iterator[tuple[str, Any]]:
 
 def some_names(names: Sequence[str]) -> str:
     """Returns a text such as "a and b", or "a, b, c and 2 more"."""
-    *first, last = [*names[:MAX_NAMES], f"{len(names) - MAX_NAMES} more"] if len(names) > MAX_NAMES else names
-    return f"{', '.join(first)} and {last}" if first else last
+    return first_few(names, MAX_NAMES) if len(names) > MAX_NAMES else in_series(names)

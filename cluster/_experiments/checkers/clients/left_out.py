@@ -5,8 +5,8 @@ from collections.abc import Iterable
 from dataclasses import replace
 from enum import Enum
 
+from cluster._base.wording import counted
 from cluster._experiments.checkers.checker import Finding
-from cluster._experiments.checkers.numbers import counted
 
 
 class LeftOut(Enum):

@@ -9,10 +9,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from cluster._base.wording import counted
 from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.fault_windows import explain_faults
 from cluster._experiments.checkers.linearizability.lock_models import parse_acquire
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run

@@ -7,12 +7,12 @@ from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from cluster._base.wording import counted
 from cluster._experiments.checkers.checker import Check, CheckOutcome, Finding, Needs, summarize
 from cluster._experiments.checkers.clients.final_readers import FinalRead, FinalReaders, some_names
 from cluster._experiments.checkers.clients.left_out import LeftOut, with_left_out
 from cluster._experiments.checkers.clients.rollbacks import WITHOUT_ONE_REVISION, final_revision, rolled_back
 from cluster._experiments.checkers.clients.sessions import written_value
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.checkers.own_clients import values_read, values_written
 from cluster._experiments.history.record import FINAL_MODE, NEVER, Operation, freeze

@@ -4,9 +4,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+from cluster._base.wording import counted
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check, summarize
 from cluster._experiments.checkers.clients.final_readers import READ_BY_ALL, FinalRead, FinalReaders, some_names
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
 

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from cluster._base.wording import counted
 from cluster._experiments.checkers.checker import Check, Finding, Needs
 from cluster._experiments.checkers.datatypes.answers import judge_ids
 from cluster._experiments.checkers.datatypes.banks import judge_banks
@@ -13,7 +14,6 @@ from cluster._experiments.checkers.datatypes.sets import judge_sets
 from cluster._experiments.checkers.datatypes.tally import Tally, full_finding
 from cluster._experiments.checkers.datatypes.tokens import judge_tokens
 from cluster._experiments.checkers.gaps import Gap, gap
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.datatypes import KINDS_OF, first_misfit, operations_on
 from cluster._experiments.history.record import Operation

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 
 from cluster._base import timers
+from cluster._base.wording import and_more, counted
 from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.federation.state import (
@@ -15,7 +16,6 @@ from cluster._experiments.checkers.federation.state import (
     state_at,
     targets_of,
 )
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
 from cluster._kubernetes.api.federation import names
@@ -36,8 +36,7 @@ def _check(run: Run, options: Options) -> Finding:
         healed = max((fault_end(fault, run) for fault in run.strikes), default=0.0)
         earlier = _wrong(state_at(run, end - within), kinds) if healed <= end - within else ()
         if lasting := [sentence for sentence in now if sentence in earlier]:
-            more = f" (and {len(lasting) - 1} more)" if len(lasting) > 1 else ""
-            summary = f"at the end ({end:.1f} s), as {within:g} s before it: {lasting[0]}{more}"
+            summary = f"at the end ({end:.1f} s), as {within:g} s before it: {lasting[0]}{and_more(len(lasting))}"
             return Finding(NAME, "violated", summary, looked_at, (summary, *lasting[1:MAX_SENTENCES]))
         summary = f"the run ended less than {within:g} s after a fault or a change, so raise `settle`: {now[0]}"
         return Finding(NAME, "unknown", summary, looked_at, now[:MAX_SENTENCES], open_until=[end + within])
@@ -52,7 +51,7 @@ def _check(run: Run, options: Options) -> Finding:
     services = f" and {counted(len(exported), 'exported Service')}" if exported else ""
     summary = f"at the end, the hub and {', '.join(state.joined)} agree on {counted(len(placed), 'object')}{services}"
     if omitted := list(left_out(state, kinds)):
-        summary += f"; {omitted[0]}" + (f" (and {len(omitted) - 1} more)" if len(omitted) > 1 else "")
+        summary += f"; {omitted[0]}{and_more(len(omitted))}"
     return Finding(NAME, "ok", summary, looked_at, omitted[:MAX_SENTENCES])
 
 

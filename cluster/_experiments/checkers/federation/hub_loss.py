@@ -7,11 +7,11 @@ failed. So the time that is judged lasts until the next other fault, or the next
 from collections.abc import Iterator, Mapping
 
 from cluster._base.cluster_names import HUB
+from cluster._base.wording import and_more, counted
 from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, nothing_to_check
 from cluster._experiments.checkers.fault_windows import fault_end
 from cluster._experiments.checkers.federation.losses import clusters_hit, separates, stops, undisturbed_until, unrest
 from cluster._experiments.checkers.federation.state import State, is_copy, state_at
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import Object, ObjectCache
 from cluster._experiments.checkers.options import Options
 from cluster._experiments.history.run import InjectedFault, Run
@@ -41,8 +41,7 @@ def _check(run: Run, _: Options) -> Finding:
             changes = sorted(change for name in run.members for change in _changes(run, name, fault, until))
             wrong += (sentence for _, sentence in changes)
     if wrong := list(dict.fromkeys(wrong)):
-        more = f" (and {len(wrong) - 1} more)" if len(wrong) > 1 else ""
-        return Finding(NAME, "violated", wrong[0] + more, looked_at, wrong[:MAX_SENTENCES])
+        return Finding(NAME, "violated", wrong[0] + and_more(len(wrong)), looked_at, wrong[:MAX_SENTENCES])
     if why_not:
         return Finding(NAME, "unknown", why_not, looked_at, judged)
     if not judged:

@@ -3,10 +3,10 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from cluster._base.wording import and_more, counted
 from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, Needs, PodChoice, nothing_to_check
 from cluster._experiments.checkers.federation.running import PODS, PodRun, by_cluster, pod_runs, selected_by, span
 from cluster._experiments.checkers.federation.state import bound_to, is_divided, targets_of
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import Object
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
@@ -38,10 +38,9 @@ def _check(run: Run, options: Options) -> Finding:
         number = counted(len({(each.cluster, meta.uid_of(each.pod)) for each in runs}), "pod")
         return Finding(NAME, "ok", f"{what} never ran twice: {number} in {clusters}", len(runs))
     sentences = [_describe(run, what, first, second) for first, second in twice[:MAX_SENTENCES]]
-    more = f" (and {len(twice) - 1} more)" if len(twice) > 1 else ""
     evidence = {"intervals": [each.interval() for each in twice[0]]} if twice[0][0].until > twice[0][1].since else {}
     nodes = [each.node for pair in twice[:MAX_SENTENCES] for each in pair]
-    return Finding(NAME, "violated", sentences[0] + more, len(runs), sentences, evidence, hosts=nodes)
+    return Finding(NAME, "violated", sentences[0] + and_more(len(twice)), len(runs), sentences, evidence, hosts=nodes)
 
 
 def _job_uid(pod: Object, job: str) -> str:

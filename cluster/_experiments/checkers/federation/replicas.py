@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby, pairwise
 
+from cluster._base.wording import and_more, counted
 from cluster._experiments.checkers.checker import MAX_SENTENCES, Check, Finding, Needs, PodChoice, nothing_to_check
 from cluster._experiments.checkers.federation.running import (
     PODS,
@@ -16,7 +17,6 @@ from cluster._experiments.checkers.federation.running import (
     selected_by,
     span,
 )
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.run import Run
 
@@ -52,9 +52,9 @@ def _check(run: Run, options: Options) -> Finding:
     )
     if wrong:
         sentences = [sentence for _, *both, _ in wrong for sentence in both if sentence][:MAX_SENTENCES]
-        more = f" (and {len(wrong) - 1} more)" if len(wrong) > 1 else ""
+        summary = sentences[0] + and_more(len(wrong))
         nodes = [node for *_, own in wrong for node in own]
-        return Finding(NAME, "violated", sentences[0] + more, len(runs), sentences, {}, figures, hosts=nodes)
+        return Finding(NAME, "violated", summary, len(runs), sentences, {}, figures, hosts=nodes)
     number = counted(peak, "pod") if fewest == peak else f"{fewest} to {peak} pods"
     summary = f"{number} of {what} ran in all members together"
     if least is None and most is None:

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 
 from cluster._base.cluster_names import cluster_of
 from cluster._base.errors import StatusError
+from cluster._base.wording import first_few
 from cluster._experiments.checkers.fault_windows import merge_windows
 from cluster._experiments.checkers.kubernetes.containers import ContainerRun, container_runs
 from cluster._experiments.checkers.object_checks import Object
@@ -80,8 +81,7 @@ def by_cluster(pods: Sequence[PodRun]) -> str:
 
 
 def listed(pods: Sequence[PodRun]) -> str:
-    more = f" and {len(pods) - _MOST_NAMED} more" if len(pods) > _MOST_NAMED else ""
-    return ", ".join(pod.name for pod in pods[:_MOST_NAMED]) + more
+    return first_few([pod.name for pod in pods], _MOST_NAMED)
 
 
 def nodes_listed(pods: Sequence[PodRun]) -> list[str]:

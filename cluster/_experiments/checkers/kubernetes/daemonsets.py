@@ -7,10 +7,10 @@ from operator import itemgetter
 from typing import Any
 
 from cluster._base import timers
+from cluster._base.wording import counted
 from cluster._experiments.checkers.checker import Check, Finding, Needs, Violation
 from cluster._experiments.checkers.kubernetes.node_taints import is_evicted_by_taint, taint_periods, tolerated_seconds
 from cluster._experiments.checkers.kubernetes.scheduling import SchedulerView
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import (
     Object,
     RawWatchEvent,

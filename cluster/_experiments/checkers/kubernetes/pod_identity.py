@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from cluster._base import timers
+from cluster._base.wording import and_more
 from cluster._experiments.checkers.checker import Check, Finding, Needs, nothing_to_check
 from cluster._experiments.checkers.fault_windows import explain_faults, fault_end, faults_affecting
 from cluster._experiments.checkers.kubernetes.containers import ContainerRun, container_runs
@@ -140,8 +141,7 @@ def _check_terminating_pods(run: Run, options: Options) -> Finding:
     if stuck:
         summary = f"{len(stuck)} of {looked_at} deleted pods are stuck in Terminating, each for a known reason"
     if late:
-        more = f" (and {len(late) - 1} more)" if len(late) > 1 else ""
-        summary += f"; {late[0]}{more}"
+        summary += f"; {late[0]}{and_more(len(late))}"
     figures["stayed"] = float(len(late))
     return Finding(name, "ok", summary, looked_at, [*stuck, *late], {}, figures, open_until=open_until)
 

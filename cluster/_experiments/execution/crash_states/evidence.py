@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted
 from cluster._experiments.execution.crash_states.disk import Change, Disk
 from cluster._experiments.execution.crash_states.state import Range, State, damages_of, remains_of
 from cluster._world.proc.volumes.mounted import as_text

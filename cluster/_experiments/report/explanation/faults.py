@@ -4,9 +4,9 @@ import math
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 
+from cluster._base.wording import counted
 from cluster._experiments.checkers.application import struck_targets, touch_of
 from cluster._experiments.checkers.fault_windows import fault_end
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import Object, ObjectCache
 from cluster._experiments.checkers.volume_losses import describe_losses
 from cluster._experiments.history.run import InjectedFault, Run

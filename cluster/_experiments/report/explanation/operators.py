@@ -4,9 +4,9 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from cluster._base.wording import counted
 from cluster._experiments.checkers.application import struck_targets
 from cluster._experiments.checkers.fault_windows import fault_end
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import Object, observer_events
 from cluster._experiments.history.run import InjectedFault, ObjectEvent, Run
 from cluster._experiments.report.code_spans import ours

@@ -11,10 +11,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
 
+from cluster._base.wording import counted
 from cluster._experiments.checkers.application import changes_touching
 from cluster._experiments.checkers.clients.requests import EXPIRED, interrupted, requests_of, workload_of
 from cluster._experiments.checkers.fault_windows import fault_end
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.object_checks import Object, ObjectCache
 from cluster._experiments.checkers.observation import Observation, observation_of
 from cluster._experiments.history.record import FailureKind, Operation

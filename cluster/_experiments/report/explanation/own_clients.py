@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from cluster._base.wording import capitalized
 from cluster._experiments.checkers import own_clients
 from cluster._experiments.checkers.checker import Finding, Verdict
 from cluster._experiments.checkers.object_checks import observer_events
@@ -40,7 +41,7 @@ def client_problems(run: Run) -> Iterator[Section]:
         why = why or _failed_final_reads(run, workload)
         if not why:
             continue
-        sentences = [f"{why if report.get('problem') else why[0].upper() + why[1:]}."]
+        sentences = [f"{why if report.get('problem') else capitalized(why)}."]
         if any(o.outcome == "ok" and o.workload == workload for o in run.operations):
             scope = scope_of(run, (), (o for o in run.operations if o.workload == workload))
             sentences[:0] = faults.listed(run, faults.in_force(run, scope, 0.0, run.meta.seconds))

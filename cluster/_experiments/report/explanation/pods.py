@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted
 from cluster._experiments.checkers.object_checks import Object, ObjectCache
 from cluster._experiments.checkers.stand_ins import EVENTS
 from cluster._experiments.history.run import ObjectEvent, Run

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import product
 
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted
 from cluster._experiments.report.sweep.data import Axis, Point, Spread, SweepData
 from cluster._experiments.report.sweep.plot_spec import CCDF, CDF, MEAN, VARIANT, PlotSpec, Published, percent_of
 from cluster._experiments.report.sweep.ruler import Ruler, conversion, exceeds, ruler_of

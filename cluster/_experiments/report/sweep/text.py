@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from itertools import product
 from typing import NamedTuple
 
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted
 from cluster._experiments.report.sweep.chart import statistic
 from cluster._experiments.report.sweep.data import Spread, SweepData
 from cluster._experiments.report.sweep.plot_spec import MEAN, PlotSpec, Published

@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 from cluster._base.added_hosts import LOGGED
 from cluster._base.printable import printable
 from cluster._base.units import format_duration
+from cluster._base.wording import counted
 from cluster._experiments.checkers.checker import Verdict
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.history.bodies import as_json_data
 from cluster._experiments.history.host_states import broken_rules, states_at
 from cluster._experiments.history.run import InjectedFault, Run

@@ -14,6 +14,7 @@ from cluster._base import timers
 from cluster._base.config import PROFILES
 from cluster._base.errors import UsageError
 from cluster._base.units import format_duration, format_number, format_share, format_size
+from cluster._base.wording import in_series, markdown_table
 from cluster._experiments.scenario import limits
 from cluster._experiments.scenario.actions import ACTIONS, CONTAINERS, CORRELATION, LINK_FIELDS, ActionSpec, FieldSpec
 from cluster._experiments.scenario.condition_subjects import SUBJECTS, Predicate
@@ -97,16 +98,12 @@ def page(text: str, known: ListedChecks) -> str:
 
 
 def _table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
-    lines = [head, ["---"] * len(head), *rows]
-    return "".join(f"| {' | '.join(cell.replace('|', chr(92) + '|') for cell in line)} |\n" for line in lines)
+    head, *rows = ([cell.replace("|", "\\|") for cell in line] for line in (head, *rows))
+    return "".join(f"{line}\n" for line in markdown_table(head, rows))
 
 
 def _code(text: str) -> str:
     return f"`{text}`" if text else ""
-
-
-def _either(words: Sequence[str]) -> str:
-    return f"{', '.join(words[:-1])} or {words[-1]}" if len(words) > 1 else words[0]
 
 
 def _default(spec: FieldSpec) -> str:
@@ -132,7 +129,7 @@ def _default(spec: FieldSpec) -> str:
 def _type(spec: FieldSpec) -> str:
     if spec.choices:
         choices = [_code(choice) for choice in spec.choices]
-        return f"any of {', '.join(choices)}" if spec.type == "words" else _either(choices)
+        return f"any of {', '.join(choices)}" if spec.type == "words" else in_series(choices, "or")
     if spec.takes_range:
         return "duration or range"
     bounds = (("from", spec.least), ("up to", spec.most))
@@ -222,8 +219,9 @@ def subjects() -> str:
 def _subject(names: Sequence[str]) -> str:
     subject = SUBJECTS[names[0]]
     first, *_ = subject.predicates.values()
-    meaning = _either([SUBJECTS[name].doc for name in names])
-    text = f"{_either([_code(_head(name)) for name in names])} means {meaning}. Example: {_code(first.example)}."
+    meaning = in_series([SUBJECTS[name].doc for name in names], "or")
+    heads = in_series([_code(_head(name)) for name in names], "or")
+    text = f"{heads} means {meaning}. Example: {_code(first.example)}."
     return _entry(", ".join(names), text, [_predicate(key, each) for key, each in subject.predicates.items()])
 
 

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import islice
 
+from cluster._base.wording import counted, listed
 from cluster._experiments.why.causes import MAX_ALIKE
 from cluster._experiments.why.chain import Link, Part
 from cluster._experiments.why.change_index import Write, kind_of
@@ -12,7 +13,7 @@ from cluster._experiments.why.differences.manifest import Place, missing, place_
 from cluster._experiments.why.differences.waits import named_or_stand_in
 from cluster._experiments.why.object_states import object_state
 from cluster._experiments.why.objects import Object, subject
-from cluster._experiments.why.words import counted, listed, title
+from cluster._experiments.why.words import title
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.policy import disruption
 

@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from itertools import islice
 
+from cluster._base.wording import counted, listed
 from cluster._experiments.why.answer import Step
 from cluster._experiments.why.causes import MAX_ALIKE
 from cluster._experiments.why.chain import Part, derived
@@ -13,7 +14,7 @@ from cluster._experiments.why.differences.manifest import Place, container_of, p
 from cluster._experiments.why.differences.waits import named_or_stand_in, recorded_waits
 from cluster._experiments.why.object_states import object_state
 from cluster._experiments.why.objects import Object, subject
-from cluster._experiments.why.words import counted, listed, title
+from cluster._experiments.why.words import title
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.kinds import KINDS
 

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
+from cluster._base.wording import counted
 from cluster._experiments.why.causes import MAX_ALIKE
 from cluster._experiments.why.chain import Part
 from cluster._experiments.why.change_index import Write
@@ -12,7 +13,7 @@ from cluster._experiments.why.differences.manifest import Place, place_of, root_
 from cluster._experiments.why.differences.pods import parts_of_pods
 from cluster._experiments.why.differences.waits import recorded_waits
 from cluster._experiments.why.objects import Object, subject
-from cluster._experiments.why.words import counted, title
+from cluster._experiments.why.words import title
 from cluster._kubernetes.api import meta, views
 
 _WANTS = "to complete"

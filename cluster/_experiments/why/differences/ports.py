@@ -3,13 +3,13 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from cluster._base.wording import listed
 from cluster._containers.simulated.manifest import manifest_of
 from cluster._containers.simulated.model import model_of
 from cluster._experiments.why.chain import Part
 from cluster._experiments.why.differences.inquiry import Inquiry
 from cluster._experiments.why.differences.manifest import Place, place_of, root_at
 from cluster._experiments.why.objects import Object, subject
-from cluster._experiments.why.words import listed
 from cluster._kubernetes.api import views
 
 _WANTS, _HAS = "a port of its pods", "one that they do not declare"

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from cluster._base.addresses import CLOUD_HOST
+from cluster._base.wording import counted
 from cluster._experiments.why.answer import Step
 from cluster._experiments.why.causes import MAX_ALIKE
 from cluster._experiments.why.chain import Link, Part, derived, fault_link
@@ -17,7 +18,7 @@ from cluster._experiments.why.host_states import awaiting_role
 from cluster._experiments.why.object_states import service_state
 from cluster._experiments.why.objects import Object, subject
 from cluster._experiments.why.obstacles import BRIEF
-from cluster._experiments.why.words import counted, title
+from cluster._experiments.why.words import title
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.selectors import from_label_selector
 

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
+from cluster._base.wording import counted, listed
 from cluster._experiments.why.answer import Step
 from cluster._experiments.why.causes import MAX_ALIKE
 from cluster._experiments.why.chain import Link, Part, derived, fault_link
@@ -15,7 +16,7 @@ from cluster._experiments.why.differences.pods import parts_of_pods
 from cluster._experiments.why.differences.revisions import older_pods
 from cluster._experiments.why.differences.waits import recorded_waits
 from cluster._experiments.why.objects import Object, subject
-from cluster._experiments.why.words import counted, listed, title
+from cluster._experiments.why.words import title
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.controllers import daemonset_pods, rollout
 

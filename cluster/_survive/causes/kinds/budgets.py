@@ -1,5 +1,6 @@
 """Causes that lie in PodDisruptionBudgets."""
 
+from cluster._base.wording import listed
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.meta import Object, name_of, namespace_of
 from cluster._survive.application import placement
@@ -11,7 +12,6 @@ from cluster._survive.causes.kinds.replicas import with_second_replica
 from cluster._survive.causes.kinds.spreading import OneNode
 from cluster._survive.causes.kinds.subject import Subject
 from cluster._survive.causes.kinds.volumes import is_pinned
-from cluster._survive.phrases import listed
 from cluster._survive.trials.grounds import AT_ONCE, NODES, ZONES, cluster_assumed
 
 UNCOUNTED = "CalculateExpectedPodCountFailed"

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from typing import ClassVar
 
+from cluster._base.wording import listed
 from cluster._kubernetes.api.meta import Object
 from cluster._survive.application import placement
 from cluster._survive.application.model import field_at
@@ -11,7 +12,6 @@ from cluster._survive.causes.kinds.evidence import Case
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend
 from cluster._survive.causes.kinds.subject import ROLLS_OUT, Subject
 from cluster._survive.causes.kinds.volumes import is_pinned
-from cluster._survive.phrases import listed
 from cluster._survive.trials import grounds
 
 

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 
 from cluster._base.printable import printable
+from cluster._base.wording import markdown_table
 from cluster._experiments.report import code_spans
 from cluster._survive.report.harm_text import brief_text, marked_text
 from cluster._survive.report.model import HEADINGS, UNREAD_HEADING, Group, Report
@@ -55,7 +56,7 @@ def _causes(groups: Iterable[Group]) -> list[str]:
 
 def _grid(table: Iterable[list[str]]) -> list[str]:
     head, *rows = table
-    return ["", *(f"| {' | '.join(row)} |" for row in (head, ["---"] * len(head), *rows))]
+    return ["", *markdown_table(head, rows)]
 
 
 def _node_table(report: Report) -> Iterator[list[str]]:

@@ -6,8 +6,7 @@ import textwrap
 from collections.abc import Callable, Mapping, Sequence
 
 from cluster._base.printable import printable
-from cluster._experiments.checkers.numbers import counted
-from cluster._survive.phrases import listed
+from cluster._base.wording import aligned, counted, listed
 from cluster._survive.report.harm_text import brief_text, marked_text
 from cluster._survive.report.model import UNREAD_HEADING, Group, Naming, Report
 from cluster._survive.trials.cells import Cell
@@ -212,8 +211,7 @@ def _width(columns: Sequence[Sequence[str]], gap: str) -> int:
 
 
 def _aligned(columns: Sequence[Sequence[str]], gap: str) -> list[str]:
-    widths = [max(map(len, column)) for column in columns]
-    return [gap.join(map(str.ljust, row, widths, strict=False)).rstrip() for row in zip(*columns, strict=True)]
+    return aligned(list(zip(*columns, strict=True)), gap)
 
 
 def _shortened(names: Sequence[str], room: int) -> str:

@@ -2,8 +2,9 @@
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
+from cluster._base.wording import listed
 from cluster._experiments.report.code_spans import ours, with_commands
-from cluster._survive.phrases import distinct, grouped, listed
+from cluster._survive.phrases import distinct, grouped
 from cluster._survive.report.harm_text import MARK, duration
 from cluster._survive.report.result import Finding, Survival
 from cluster._survive.trials.daemon_faults import ALL_FAULTS

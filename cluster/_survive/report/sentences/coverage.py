@@ -3,10 +3,9 @@
 import shlex
 import textwrap
 
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import capitalized, counted, listed
 from cluster._experiments.report.code_spans import ours
 from cluster._survive.application.unread import FETCH_SCRIPT, Unread, downloads
-from cluster._survive.phrases import listed
 from cluster._survive.report.result import Survival
 
 NO_VERDICT = "So there is no verdict on the whole application."
@@ -35,7 +34,7 @@ def part_text(part: Unread) -> str:
         return f"{text} That is accepted: {part.why_accepted}"
     if part.standing == "known":
         text += " The baseline lacked it too."
-    remedy = part.remedy[:1].upper() + part.remedy[1:]
+    remedy = capitalized(part.remedy)
     if part.command:
         return ours("{} {}: `{}`", text, remedy or "Run", part.command)
     return f"{text} {remedy}." if remedy else text

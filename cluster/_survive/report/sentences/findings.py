@@ -2,11 +2,12 @@
 
 from collections.abc import Iterator, Sequence
 
+from cluster._base.wording import listed
 from cluster._experiments.report.code_spans import ours
 from cluster._survive.causes.evidence import Proof
 from cluster._survive.causes.kinds import CAUSES
 from cluster._survive.causes.kinds.kind import Category
-from cluster._survive.phrases import distinct, grouped, listed
+from cluster._survive.phrases import distinct, grouped
 from cluster._survive.report.harm_text import MARK, harm_clause, harm_text
 from cluster._survive.report.model import LABELS, Entry, Group
 from cluster._survive.report.ranking import Concern, concern_of, items_of

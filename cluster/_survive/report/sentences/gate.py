@@ -3,8 +3,8 @@
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from cluster._experiments.checkers.numbers import counted
-from cluster._survive.phrases import distinct, listed
+from cluster._base.wording import counted, listed
+from cluster._survive.phrases import distinct
 from cluster._survive.report.harm_text import duration, harm_text
 from cluster._survive.report.provenance import NODE_FAULTS, Mismatch
 from cluster._survive.report.ranking import items_of

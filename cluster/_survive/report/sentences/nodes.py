@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from cluster._experiments.checkers.numbers import counted
-from cluster._survive.phrases import distinct, listed
+from cluster._base.wording import counted, listed
+from cluster._survive.phrases import distinct
 from cluster._survive.report.harm_text import MARK, duration
 from cluster._survive.report.result import Survival
 from cluster._survive.trials.daemon_faults import BROKEN_ROLLOUT, LOST_NODE_ROLLOUT, PRESSURE, ROLLOUT

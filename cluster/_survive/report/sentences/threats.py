@@ -2,7 +2,8 @@
 
 from collections.abc import Iterator
 
-from cluster._survive.phrases import distinct, grouped, listed
+from cluster._base.wording import listed
+from cluster._survive.phrases import distinct, grouped
 from cluster._survive.report.entrances import chains_from
 from cluster._survive.report.harm_text import MARK, harm_clause
 from cluster._survive.report.result import Survival, Threat

@@ -3,9 +3,9 @@
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
-from cluster._experiments.checkers.numbers import counted
+from cluster._base.wording import counted, listed
 from cluster._survive.causes.kinds.kind import Category
-from cluster._survive.phrases import distinct, listed
+from cluster._survive.phrases import distinct
 from cluster._survive.report.entrances import reach_of
 from cluster._survive.report.ranking import items_of
 from cluster._survive.report.result import Survival

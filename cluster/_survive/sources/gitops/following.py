@@ -8,10 +8,11 @@ from functools import cache, cached_property
 from pathlib import Path
 
 from cluster._base.errors import UsageError
+from cluster._base.wording import listed
 from cluster._kubernetes.api.meta import Object, dict_or_empty, list_or_empty, name_of
 from cluster._survive.application.model import Manifest, Ref, field_at
 from cluster._survive.application.unread import Unread, beginnings, object_name
-from cluster._survive.phrases import distinct, listed
+from cluster._survive.phrases import distinct
 from cluster._survive.sources import empty_charts
 from cluster._survive.sources.chart_values import texts_of
 from cluster._survive.sources.charts import Helm

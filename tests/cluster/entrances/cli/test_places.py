@@ -5,8 +5,9 @@ from pathlib import Path
 import pytest
 
 from cluster._base.errors import UsageError
+from cluster._base.wording import widths_of
 from cluster._entrances.cli.kubectl.describe import block
-from cluster._entrances.cli.output import dump, render_table, widths_of
+from cluster._entrances.cli.output import dump, render_table
 from cluster._library.objects.manifests import documents
 
 TWO = """apiVersion: v1
