@@ -10,7 +10,7 @@ import click
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.overwriting import require_room
-from cluster._base.state_folder import FAILURES, make_output_folder
+from cluster._base.state_folder import FAILURES, STATE, make_output_folder
 from cluster._base.units import parse_duration
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.process_pool import process_pool
@@ -21,7 +21,6 @@ from cluster._experiments.failures.losses import Case, cases
 from cluster._experiments.failures.page import render_page
 from cluster._experiments.failures.table import Row, Settings
 from cluster._experiments.failures.trial import measure
-from cluster._library.connection.session import STATE
 
 _USUAL_PAGE = Path(STATE, FAILURES)
 

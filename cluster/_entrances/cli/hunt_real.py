@@ -12,7 +12,7 @@ import yaml
 from cluster._base.errors import UsageError
 from cluster._base.overwriting import require_whole_folder
 from cluster._base.program import command_line
-from cluster._base.state_folder import RUNS
+from cluster._base.state_folder import RUNS, STATE
 from cluster._base.units import format_duration, parse_duration
 from cluster._entrances.cli.campaign import processes
 from cluster._entrances.cli.campaign_progress import elapsed_text, outcomes_line
@@ -40,7 +40,6 @@ from cluster._experiments.scenario.components import with_pod_network
 from cluster._experiments.scenario.files import MINIMAL
 from cluster._experiments.scenario.model import Scenario
 from cluster._experiments.scenario.own_client import USUAL_CHECKS
-from cluster._library.connection.session import STATE
 from cluster._library.experiments.bundles import bundle_lines
 from cluster._library.experiments.pod_network_choice import best_pod_network
 from cluster._library.experiments.run_folders import new_folder

@@ -49,7 +49,9 @@ def test_the_profile_of_the_pod_decides(monkeypatch: pytest.MonkeyPatch, capsys:
         await create(client, fresh("other", schedulerName="mine"))
         await client.bind("default", "there", "a", "")
         seat = Seat(client, monkeypatch, capsys)
-        monkeypatch.setattr("tests.cluster.entrances.cli.seat._Session.spec", ClusterSpec(scheduler_config=PACKING))
+        monkeypatch.setattr(
+            "tests.cluster.entrances.cli.seat._RunningCluster.spec", ClusterSpec(scheduler_config=PACKING)
+        )
         assert (await seat.good("placement", "web")).splitlines()[:2] == [
             "default/web has no node; it fits on a now.",
             "Its profile is default-scheduler, with the strategy MostAllocated.",
