@@ -14,6 +14,7 @@ from cluster._base.overwriting import require_whole_folder
 from cluster._base.program import command_line
 from cluster._base.state_folder import RUNS, STATE
 from cluster._base.units import format_duration, parse_duration
+from cluster._base.wording import counted
 from cluster._entrances.cli.campaign import processes
 from cluster._entrances.cli.campaign_progress import elapsed_text, outcomes_line
 from cluster._entrances.cli.exit_status import INTERRUPTED, OF_OUTCOME
@@ -30,7 +31,6 @@ from cluster._experiments.campaign.driver import FOUND
 from cluster._experiments.campaign.real_shrink import Rate
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.seeds import parse as parse_seeds
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.run_directory import REPORT
 from cluster._experiments.hunt.fault_model import key_of
