@@ -169,7 +169,7 @@ def test_placement_explains_a_custom_kind_and_a_member_that_is_cut_off(monkeypat
     async def main(federation):
         hub = federation["hub"]
         seat = Seat(hub, monkeypatch, capsys)
-        monkeypatch.setattr("tests.cluster.entrances.cli.seat._Session.spec", federation.spec)
+        monkeypatch.setattr("tests.cluster.entrances.cli.seat._RunningCluster.spec", federation.spec)
 
         async def says(word, text):
             async def holds():
