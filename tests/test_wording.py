@@ -15,7 +15,7 @@ REFUSED = re.compile(
 )
 PERSON = re.compile(r"\b(user|users|people|reader|readers) who\b")
 ALLOWED: dict[str, str] = {
-    "cluster/_entrances/cli/zoo.py: *": "an earlier name of --scenario, and fields of its JSON",
+    "cluster/_entrances/cli/zoo.py: *": "fields of its JSON",
     'cluster/_experiments/execution/workloads/objects.py: record["told"] = received': "a key in stored journals",
     'cluster/_experiments/checkers/kubernetes/api_watches.py: for revision, type, key in data["told"]:': "the same key",
     "cluster/_experiments/checkers/kubernetes/api_watches.py: "

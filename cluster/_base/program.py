@@ -104,8 +104,7 @@ def split_folder(args: Sequence[str]) -> tuple[Path | None, list[str]]:
 def named_cluster(args: Sequence[str]) -> str:
     """Returns the name of the cluster that a command and its arguments mean."""
     words = [part for word in takewhile(lambda word: word != "--", args) for part in word.split("=", 1)]
-    options = ("--cluster",) if words[:1] == ["container"] else ("--cluster", "--name")
-    return ["dev", *(value for option, value in pairwise(words) if option in options)][-1]
+    return ["dev", *(value for option, value in pairwise(words) if option == "--cluster")][-1]
 
 
 @cache

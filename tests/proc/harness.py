@@ -119,7 +119,7 @@ class Command:
 
 
 class Shell:
-    """A folder in which commands are called. They get `--name` if the cluster has another name than `dev`."""
+    """A folder in which commands are called. They get `--cluster` if the cluster has another name than `dev`."""
 
     def __init__(self, folder, name="dev"):
         self.folder, self.name = folder, name
@@ -127,7 +127,7 @@ class Shell:
 
     def start(self, *words, stdin=""):
         end = words.index("--") if "--" in words else len(words)
-        name = () if self.name == "dev" else ("--name", self.name)
+        name = () if self.name == "dev" else ("--cluster", self.name)
         return Command(self.folder, (*words[:end], *name, *words[end:]), stdin)
 
     def attempt(self, *words, stdin=""):

@@ -186,9 +186,9 @@ def test_the_command_runs_a_scenario_on_dask(tmp_path: Path) -> None:
         "{capstan: 1, cluster: {only: store}, nemesis: all, checks: [term-never-back]}"
     )
     with dask(tmp_path, 1) as cluster:
-        words = ["run", "short.yaml", "--world", "sim", "--seeds", "6", "--on", cluster.where]
+        words = ["run", "short.yaml", "--world", "sim", "--seeds", "6", "--dask", cluster.where]
         data = Shell(tmp_path).data(*words)
-        hunted = Shell(tmp_path).data("hunt", "drawn.yaml", "--seeds", "4", "--on", cluster.where)
+        hunted = Shell(tmp_path).data("hunt", "drawn.yaml", "--seeds", "4", "--dask", cluster.where)
     assert (data["outcomes"], data["determinism"]["twice"]) == ({"holds": 6}, 3)
     assert (hunted["outcome"], hunted["runs"], hunted["determinism"]["twice"]) == ("holds", 4, 1)
     assert (data["coverage"]["runs"], hunted["coverage"]["runs"]) == (6, 4)

@@ -122,7 +122,7 @@ def test_the_command_prints_text_or_json(tmp_path: Path) -> None:
         (("--seeds", "x"), "--seeds: seeds 'x' are not a number"),
         (("--seeds", "5", "--jobs", "0"), "--jobs: '0' is no number of processes"),
         (("--seeds", "5", "--schedule", "pct"), "there is no schedule 'pct'"),
-        (("--seeds", "5", "--on", "dask://nowhere"), "--dask: 'dask://nowhere' is no Dask scheduler"),
+        (("--seeds", "5", "--dask", "dask://nowhere"), "--dask: 'dask://nowhere' is no Dask scheduler"),
     ],
 )
 def test_invalid_arguments_give_one_line(tmp_path: Path, words: tuple[str, ...], said: str) -> None:

@@ -222,10 +222,18 @@ def test_the_end_of_the_runner_or_of_the_tracer_leaves_no_fault(shell, cluster):
     selector = {"mode": "all", "selector": {"pods": {"default": ["mesh"]}}, "containerNames": ["app"]}
     spec = {**selector, "timeOffset": "24h", "duration": "1h"}
     chaos = {"apiVersion": "chaos-mesh.org/v1alpha1", "kind": "TimeChaos", "spec": spec}
-    shell.run("scenario", "convert", shell.file("time.json", json.dumps(chaos)), "--to", "capstan", "-o", "time.yaml")
+    shell.run(
+        "scenario",
+        "convert",
+        shell.file("time.json", json.dumps(chaos)),
+        "--to-format",
+        "capstan",
+        "--out",
+        "time.yaml",
+    )
     text = (shell.folder / "time.yaml").read_text() + "cluster: {masters: 1, workers: 1}\n"
     with App(shell, cluster, "mesh") as app:
-        with shell.start("run", shell.file("time.yaml", text), "--on", "dev", "--no-report") as runner:
+        with shell.start("run", shell.file("time.yaml", text), "--cluster", "dev", "--no-report") as runner:
             until(lambda: in_force(shell) or (runner.poll() is not None and pytest.fail(runner.wait().text)))
             app.is_ahead_by(1)
         app.is_ahead_by(0)

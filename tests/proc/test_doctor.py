@@ -151,7 +151,7 @@ def test_without_the_copy_of_the_spec_the_options_are_read_from_other_files(home
 def test_wipe_takes_a_damaged_cluster_and_nothing_but_a_cluster(home):
     (home / "cluster.json").write_text("{")
     (home.parent / "runs" / "mine").mkdir(parents=True)
-    run("down --wipe --name runs", 1)
+    run("down --wipe --cluster runs", 1)
     run("down --wipe")
     assert sorted(os.listdir(home.parent)) == [".gitignore", "runs"]
 

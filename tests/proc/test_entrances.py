@@ -171,7 +171,7 @@ def by_scenario(rig, actions):
     scenario = {"capstan": 1, "cluster": shape, "worlds": ["proc"], "checks": ["faults-hit"]}
     text = json.dumps({**scenario, "timeline": entries(actions, **{"for": "1h"})})
     file = rig.shell.file("all.yaml", text.replace('"worker-4"', '"workers except worker-0, worker-1"'))
-    return interrupted(rig.shell.start("run", file, "--on", "dev", "--no-report"))
+    return interrupted(rig.shell.start("run", file, "--cluster", "dev", "--no-report"))
 
 
 @contextmanager

@@ -16,7 +16,18 @@ from tests.subnets import SUBNET, reserve
 
 pytestmark = [pytest.mark.proc, pytest.mark.usefixtures("forked_clusters")]
 
-UP = ("federation", "up", "--members", "east,west", "--pull", "west", "--workers", "1", "--label", "east:tier=a")
+UP = (
+    "federation",
+    "up",
+    "--members",
+    "east,west",
+    "--pull-members",
+    "west",
+    "--workers",
+    "1",
+    "--label",
+    "east:tier=a",
+)
 WEB = """
 apiVersion: apps/v1
 kind: Deployment

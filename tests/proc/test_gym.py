@@ -40,4 +40,4 @@ def test_a_round_from_the_unannounced_strike_to_the_explanation(tmp_path, monkey
             assert host in result["explanation"]
             assert not (where / "gym.json").exists()
         finally:
-            main(["down", "--wipe", "--name", "gym"])
+            main(["down", "--wipe", "--cluster", "gym"])

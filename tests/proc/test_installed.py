@@ -167,7 +167,7 @@ def test_the_engines_are_compared(installed: Installed) -> None:
 
 @pytest.mark.soak
 def test_the_tour_passes(installed: Installed) -> None:
-    data = json.loads(installed.run("tour", "--json"))
+    data = json.loads(installed.run("tour", "-o", "json"))
     assert data["failed"] == []
     assert len(data["up"]["pids"]) == 19
     assert all(data["deployment"]["answers"].values())

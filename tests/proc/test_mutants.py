@@ -54,7 +54,7 @@ def play(tmp_path_factory, localhost):
             is_up = True
             shell.run("apply", "-f", shell.file(MANIFEST, json.dumps(manifest("proc"))))
         until(lambda: is_fresh(shell))
-        return "--on", "dev"
+        return "--cluster", "dev"
 
     def played(document):
         options = choose_cluster(document)

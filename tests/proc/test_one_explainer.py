@@ -62,7 +62,9 @@ def test_a_round_of_the_gym_hides_the_answers(shell):
             cluster.wait("deployment web is rolled out", within=0.1)
         # A run has only the reasons of its own time, so it brings its own workload.
         shell.file(f"{name}.yaml", MISPLACED.replace("web", name))
-        run = shell.attempt("run", shell.file("await.yaml", AWAIT.replace("NAME", name)), "--on", "dev", "--no-report")
+        run = shell.attempt(
+            "run", shell.file("await.yaml", AWAIT.replace("NAME", name)), "--cluster", "dev", "--no-report"
+        )
         return [rollout(shell).error, str(waited.value), run.text]
 
     assert ["disk=none" in text for text in failures("before")] == [True, True, True]

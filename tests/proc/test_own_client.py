@@ -74,7 +74,7 @@ def start(shell, out, workloads, timeline, checks=("linearizable", "lost-writes"
     steady = {"conditions": ["endpoints db = 1", "pod client is Ready"], "within": "120s", "after": "120s"}
     scenario = {"capstan": 1, "workloads": workloads, "steadyState": steady, "timeline": timeline, "checks": checks}
     file = shell.file("s.yaml", json.dumps({**scenario, "duration": duration, "settle": "0s"}))
-    return shell.start("run", file, "--on", "dev", "--no-report", "--details", "--out", out)
+    return shell.start("run", file, "--cluster", "dev", "--no-report", "--details", "--out", out)
 
 
 def awaited(*conditions):
@@ -103,7 +103,7 @@ def test_a_restart_loses_writes_and_is_judged_the_same_again(tmp_path):
     assert "not real: a small built-in program, and not the real database, ran for the image redis:7" in printed
     assert "The fault `restart pod/default/db-" in printed
     assert summary in shell.run("check", "run", status=1)
-    shell.run("check", "run", "--to", "edn", "-o", "history.edn")
+    shell.run("check", "run", "--to-format", "edn", "--out", "history.edn")
     assert "is not linearizable" in shell.run("check", "history.edn", status=1)
 
 

@@ -203,7 +203,7 @@ def test_proxies_share_a_watch_and_meet_faults_alone(tmp_path, monkeypatch, caps
     with free_subnet() as subnet:
         try:
             assert (
-                main(f"up --name packed --masters 1 --pack 3 --profile kubernetes --subnet {subnet} -o json".split())
+                main(f"up --cluster packed --masters 1 --pack 3 --profile kubernetes --subnet {subnet} -o json".split())
                 == 0
             )
             said = capsys.readouterr()
@@ -211,4 +211,4 @@ def test_proxies_share_a_watch_and_meet_faults_alone(tmp_path, monkeypatch, caps
             assert "3 in each" in said.err
             asyncio.run(scenario())
         finally:
-            main(["down", "--wipe", "--name", "packed"])
+            main(["down", "--wipe", "--cluster", "packed"])

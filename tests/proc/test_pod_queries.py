@@ -109,7 +109,7 @@ def test_a_container_that_does_not_run_prints_nothing(shell, cluster):
 
 
 def test_a_run_names_the_pod_it_chose_and_is_unknown_if_there_is_none(shell, cluster):
-    text = shell.run("run", shell.file("ask.yaml", SCENARIO), "--on", "dev", status=2)
+    text = shell.run("run", shell.file("ask.yaml", SCENARIO), "--cluster", "dev", status=2)
     assert "prints master: found pod/default/db-1 on worker-1" in text
     error = "no pod prints that line: pod default/db-0 printed 'replica'; pod default/db-1 printed 'master'"
     assert text.count(error) == 2  # when it happens, and in the verdict

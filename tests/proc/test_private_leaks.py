@@ -138,7 +138,7 @@ def test_a_healthy_cluster(cluster, own_network):
 
 
 def test_the_workloads_of_a_run(cluster, own_network):
-    done = cluster.attempt("run", cluster.file("s.yaml", SCENARIO), "--on", "dev", "--no-report", "--out", "run")
+    done = cluster.attempt("run", cluster.file("s.yaml", SCENARIO), "--cluster", "dev", "--no-report", "--out", "run")
     assert (cluster.folder / "run/run.json").exists(), done.text
     assert json.loads((cluster.folder / "run/run.json").read_text())["strikes"][0]["proof"] == "confirmed"
     assert own_network.leaks() == []

@@ -208,7 +208,7 @@ def test_a_whole_hunt_leaves_no_cluster_at_ctrl_c_and_goes_on_to_its_finding(tmp
     manifest.write_text(manifest.read_text().replace('--appendonly, "yes"', '--save, ""'))
     load_images(shell.folder, "redis/weak.yaml")
     with dask(tmp_path / "workers", 2) as cluster:
-        options = ("--on", cluster.where, "--first", "--shrink-for", "0")
+        options = ("--dask", cluster.where, "--first", "--shrink-for", "0")
         with shell.start("hunt", "redis/weak.yaml", "--for", "7m", "--seed", "1", "--out", "out", *options) as hunt:
             running = until(lambda: len(found := clusters(tmp_path)) == 2 and found)
             hunt.send_signal(signal.SIGINT)

@@ -199,7 +199,7 @@ def test_when_the_runner_itself_is_killed_its_cluster_ends_too(tmp_path: Path) -
 def test_on_a_cluster_that_is_up_it_heals_even_when_it_is_killed(tmp_path: Path) -> None:
     (tmp_path / "long.yaml").write_text(LONG.replace("only: store, ", "workers: 1, "))
     with running(tmp_path, "--masters", "3", name="mine") as shell:
-        started = start_long(Shell(tmp_path), "--on", "mine")
+        started = start_long(Shell(tmp_path), "--cluster", "mine")
         assert shell.control("hosts")["store-1"]["state"] == "dead"
         started.close()
 
@@ -212,20 +212,22 @@ def test_on_a_cluster_that_is_up_it_heals_even_when_it_is_killed(tmp_path: Path)
         until(healed, "it is not healed")
         (tmp_path / "short.yaml").write_text(SHORT)
         for out in ("first", "second"):  # nothing of the first is met by the second
-            Shell(tmp_path).run("run", "short.yaml", "--on", "mine", "--out", out)
+            Shell(tmp_path).run("run", "short.yaml", "--cluster", "mine", "--out", out)
         shell.run("pause", "scheduler-2")
-        said = Shell(tmp_path).run("run", "short.yaml", "--on", "mine", "--no-report")
+        said = Shell(tmp_path).run("run", "short.yaml", "--cluster", "mine", "--no-report")
         assert "scheduler-2 was paused before the run" in said
         shell.run("heal", "--all")
-        left = Shell(tmp_path).run("get", "configmaps", "--name", "mine", "-l", "experiments=objects")
+        left = Shell(tmp_path).run("get", "configmaps", "--cluster", "mine", "-l", "experiments=objects")
         assert "things" not in left
         (tmp_path / "crashes.yaml").write_text(CRASHES)
-        said = Shell(tmp_path).run("run", "crashes.yaml", "--on", "mine", "--out", "crashes", "--no-report", status=1)
+        said = Shell(tmp_path).run(
+            "run", "crashes.yaml", "--cluster", "mine", "--out", "crashes", "--no-report", status=1
+        )
         assert "container c exited with status 3" in said
         assert r"    | no \x1b[31mluck" in said
         assert any("mluck" in log.read_text() for log in tmp_path.glob("crashes/log/pods/default/broken/c*.log"))
         (tmp_path / "grow.yaml").write_text(LONG.replace("- pause: store-0", "- grow: 1"))
-        refused = Shell(tmp_path).run("run", "grow.yaml", "--on", "mine", "--out", "other", status=2)
+        refused = Shell(tmp_path).run("run", "grow.yaml", "--cluster", "mine", "--out", "other", status=2)
         assert "run it in a new cluster" in refused
 
 

@@ -239,13 +239,13 @@ def test_compaction_and_other_maintenance(shared: Shell) -> None:
     assert after != before
     assert shared.run("store", "move-leader", before) == f"{before} leads\n"
     newest = shared.data("store", "hash")["members"][0]["revision"]
-    assert shared.data("store", "compact", "--keep", "1")["compacted"] >= newest - 1
+    assert shared.data("store", "compact", "--keep-revisions", "1")["compacted"] >= newest - 1
     assert "(Compacted)" in shared.run("store", "compact", "2", status=1)
     # A follower compacts some time after the leader has answered.
     past = shows("no hash of store-0, store-1, store-2", lambda: refusal(shared, "hash", "--revision", "2"))
     assert "(Compacted)" in past
     assert past.endswith("no hash of store-0, store-1, store-2\n"), "not: they differ"
-    assert "exclude each other" in shared.run("store", "compact", "5", "--keep", "1", status=2)
+    assert "exclude each other" in shared.run("store", "compact", "5", "--keep-revisions", "1", status=2)
     lease = shared.data("store", "lease", "grant", "100")
     assert lease["ttl"] == 100
     assert lease["id"] in [row["id"] for row in shared.data("store", "lease", "list")]  # beside the apiservers' own
@@ -267,7 +267,7 @@ def test_backup_under_load_and_restore(shell: Shell) -> None:
     shell.run("create", "deployment", "web", "--image=nginx", "--replicas=2")
     shell.run("rollout", "status", "deploy/web", TIMEOUT)
     asyncio.run(under_writes(shell, ("store", "backup", "first"), ("store", "backup", "second", "-o", "json")))
-    files = Shell(shell.folder)  # `verify` takes no --name
+    files = Shell(shell.folder)  # `verify` takes no --cluster
     whole = files.data("store", "verify", "second")
     assert whole["keys"] > files.data("store", "verify", "first")["keys"]
     assert whole["bytes"] == (shell.folder / "second").stat().st_size

@@ -90,7 +90,7 @@ def test_invalid_arguments(shell: Shell, words: tuple[str, ...], said: str) -> N
 @pytest.mark.soak
 def test_an_experiment_runs_under_the_real_chaos_toolkit(shell: Shell) -> None:
     (shell.folder / "story.yaml").write_text(STORY)
-    convert = ("scenario", "convert", "story.yaml", "--to", "chaostoolkit", "-o", "experiment.json")
+    convert = ("scenario", "convert", "story.yaml", "--to-format", "chaostoolkit", "--out", "experiment.json")
     launcher = shell.folder / "capstan"
     launcher.write_text(f"#!{sys.executable}\nimport runpy, sys\nsys.path.insert(0, {str(Path(LAUNCH).parent)!r})\n"
                         f"runpy.run_path({LAUNCH!r}, run_name='__main__')\n")  # fmt: skip

@@ -59,14 +59,14 @@ def test_without_seccomp_the_commands_say_what_is_missed(tmp_path, monkeypatch):
         timeline = "- {delay: 1ms, from: 'pod:web', for: 1s}\nchecks: [faults-hit]\n"
         shell.file("s.yaml", SCENARIO.partition("- {partition")[0] + timeline)
         missed = "connections that pods open: CAPSTAN_INTERCEPT is off"
-        assert missed in shell.run("run", "s.yaml", "--on", "dev", "--no-report", status=2)
+        assert missed in shell.run("run", "s.yaml", "--cluster", "dev", "--no-report", status=2)
         shell.file("policy.yaml", POLICY)
         assert f"NetworkPolicies are not enforced on {missed}" in shell.run("apply", "-f", "policy.yaml")
         monkeypatch.delenv("CAPSTAN_INTERCEPT")  # the cluster knows, whatever the shell of `doctor` says
         assert f"NetworkPolicies are not enforced on {missed}" in shell.run("doctor")
         monkeypatch.setenv("CAPSTAN_INTERCEPT", "off")
         shell.file("s.yaml", SCENARIO.partition("- {partition")[0] + "duration: 1s\nchecks: [steady-state]\n")
-        said = shell.run("run", "s.yaml", "--on", "dev", "--no-report", status=2)
+        said = shell.run("run", "s.yaml", "--cluster", "dev", "--no-report", status=2)
         assert f"not real: NetworkPolicies were not enforced on {missed}" in said
         assert missed in shell.run("delay", "1ms")
         assert "faults cannot reach a command here" in shell.run("run-on", "worker-0", "true", status=1)

@@ -108,6 +108,7 @@ class Release:
             return done.out
         environment = {**os.environ, "PYTHONPATH": str(self.source), "PYTHONWARNINGS": "ignore"}
         environment.pop("PYTHONDONTWRITEBYTECODE", None)  # or each of its processes compiles the release again
+        words = ["--name" if word == "--cluster" else word for word in words]  # the first release knows no other
         command = [sys.executable, str(self.source / "launch.py"), *words]
         done = subprocess.run(command, cwd=self.folder, env=environment, capture_output=True, text=True)
         assert done.returncode == status, f"{words}: {done.returncode}\n{done.stdout}\n{done.stderr}"
@@ -119,7 +120,7 @@ class Release:
     def objects(self, cluster):
         """What a user has stored, without what controllers go on writing."""
         found = {}
-        for item in json.loads(self.run("get", ",".join(KINDS), "-A", "-o", "json", "--name", cluster))["items"]:
+        for item in json.loads(self.run("get", ",".join(KINDS), "-A", "-o", "json", "--cluster", cluster))["items"]:
             metadata = item["metadata"]
             key = (item["kind"].lower(), metadata.get("namespace"), metadata["name"])
             rest = {name: value for name, value in item.items() if name not in ("metadata", "status")}
@@ -162,32 +163,32 @@ def test_the_cluster_and_backup_of_an_earlier_release(releases):
     earlier, today = releases
     (earlier.folder / "objects.yaml").write_text(OBJECTS)
     small = ("--masters", "1", "--workers", "1", "--profile", "kubernetes")
-    earlier.run("up", *small, "--name", "kept")
+    earlier.run("up", *small, "--cluster", "kept")
     try:
-        earlier.run("apply", "-f", "objects.yaml", "--name", "kept")
-        earlier.run("store", "backup", "kept.backup", "--name", "kept")
+        earlier.run("apply", "-f", "objects.yaml", "--cluster", "kept")
+        earlier.run("store", "backup", "kept.backup", "--cluster", "kept")
         before = earlier.objects("kept")
     finally:
-        earlier.run("down", "--name", "kept")
+        earlier.run("down", "--cluster", "kept")
     assert ("secret", "default", "password") in before
 
     today.run("store", "verify", "kept.backup")
-    today.run("up", *small, "--name", "kept")
+    today.run("up", *small, "--cluster", "kept")
     try:
         assert_all_kept(before, today.objects("kept"))
-        today.run("scale", "deployment", "web", "--replicas", "1", "--name", "kept")
+        today.run("scale", "deployment", "web", "--replicas", "1", "--cluster", "kept")
         shutil.copy(today.folder / ".capstan" / "kept" / "pki" / "encryption.yaml", today.folder)
     finally:
-        today.run("down", "--wipe", "--name", "kept")
+        today.run("down", "--wipe", "--cluster", "kept")
 
-    today.run("store", "restore", "kept.backup", "--masters", "1", "--keys", "encryption.yaml", "--name", "restored")
-    today.run("up", *small, "--name", "restored")
+    today.run("store", "restore", "kept.backup", "--masters", "1", "--keys", "encryption.yaml", "--cluster", "restored")
+    today.run("up", *small, "--cluster", "restored")
     try:
         restored = today.objects("restored")
         for key in (("secret", "default", "password"), ("configmap", "default", "settings")):
             assert restored[key] == before[key]
     finally:
-        today.run("down", "--wipe", "--name", "restored")
+        today.run("down", "--wipe", "--cluster", "restored")
 
 
 def test_a_run_of_an_earlier_release_is_checked_and_drawn(releases):

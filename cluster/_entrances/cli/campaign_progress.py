@@ -41,7 +41,7 @@ class ProgressPrinter(Printer):
         if self._failures <= SHOWN:
             self.say(f"seed {result.seed}: {result.outcome}: {result.reason}", f"    {self._replay(result.seed)}")
         elif self._failures == SHOWN + 1:
-            self.say("further ones are counted in the summary; --json has them all")
+            self.say("further ones are counted in the summary; -o json has them all")
 
     def summary(self) -> None:
         self.say(*lines(self.statistics, self._replay))

@@ -12,7 +12,6 @@ from cluster._entrances.cli.session import command
 from cluster._library.connection.cluster_folder import folder, load_spec
 from cluster._library.lifecycle.certificates import DAYS, PKI, certificate_requests, write_kubeconfig
 from cluster._library.simulation.files import refuse_simulated
-from cluster._library.spec.option_names import renamed
 from cluster._library.spec.options import LIFETIME
 
 if TYPE_CHECKING:
@@ -65,14 +64,8 @@ async def check_command(cluster: str, output: str) -> int:
 
 @certs_command.command("renew")
 @click.argument("names", nargs=-1)
-@renamed(
-    "--cert-days",
-    "days",
-    was="--days",
-    type=LIFETIME,
-    default=DAYS,
-    show_default=True,
-    help="Days until the new ones expire.",
+@click.option(
+    "--cert-days", "days", type=LIFETIME, default=DAYS, show_default=True, help="Days until the new ones expire."
 )
 @command
 async def renew_command(names: tuple[str, ...], days: int, cluster: str) -> int:

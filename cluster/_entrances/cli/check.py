@@ -37,7 +37,6 @@ from cluster._experiments.report.verdict import (
     tag,
     to_data,
 )
-from cluster._library.spec.option_names import renamed
 
 DATATYPES = {**{name: name for name in KINDS_OF if name != "lock"}, "kafka": "log"}
 """The models that are a data type, each with the name of that type and of its check."""
@@ -200,10 +199,9 @@ def _convert(history: Sequence[Operation], to: str, output: str) -> int:
     "--check", "names", multiple=True, metavar="NAME[:option=value,...]", help="Run this check; may be repeated."
 )
 @click.option("--salvage", is_flag=True, help="Use what is there of a file that was cut off.")
-@renamed(
+@click.option(
     "--to-format",
     "to",
-    was="--to",
     type=click.Choice(formats.WRITABLE),
     default=None,
     help="Write the history in this format, and run no check.",
@@ -225,9 +223,8 @@ def check_command(file: str | None, names: tuple[str, ...], listed: bool, **chos
         )
     if chosen["target"] and not chosen["to"]:
         raise UsageError("is for a converted history", place="--out", remedy="add --to-format FORMAT")
-    if chosen["to"] and chosen["target"] and chosen["output"]:
-        raise UsageError("a conversion prints no data", place="-o", remedy="leave it out")
-    chosen["target"] = chosen["target"] or chosen["output"]  # with --to-format, -o is an earlier name of --out
+    if chosen["to"] and chosen["output"]:
+        raise UsageError("a conversion prints no data", place="-o", remedy="name the file with --out FILE")
     collecting = gc.isenabled()
     gc.disable()  # a history has millions of objects and no cycles: looking for some would double the time
     try:

@@ -26,7 +26,6 @@ from cluster._experiments.report.verdict import to_data
 from cluster._library.experiments.run_folders import new_folder
 from cluster._library.objects.access import read_objects
 from cluster._library.private_files import kept_private
-from cluster._library.spec.option_names import renamed
 from cluster._world.proc.scratch import scratch_folder
 from cluster.testing.cluster import Cluster
 
@@ -35,17 +34,10 @@ from cluster.testing.cluster import Cluster
 @click.argument("argv", nargs=-1, metavar="[-- COMMAND...]")
 @click.option("--steps", required=True, metavar="FILE", help="Objects that are applied or deleted, one by one.")
 @click.option("--setup", multiple=True, metavar="FILE", help="Manifests that it needs, such as its definitions.")
-@renamed(
-    "--operator",
-    "workload",
-    was="--workload",
-    default="",
-    metavar="NAME",
-    help="The Deployment or StatefulSet of --setup that runs it.",
+@click.option(
+    "--operator", "workload", default="", metavar="NAME", help="The Deployment or StatefulSet of --setup that runs it."
 )
-@renamed(
-    "--trial", "faults", was="--fault", multiple=True, help=f"Try only this trial or fault: {', '.join(ALL_FAULTS)}."
-)
+@click.option("--trial", "faults", multiple=True, help=f"Try only this trial or fault: {', '.join(ALL_FAULTS)}.")
 @click.option(
     "--max-trials",
     type=click.IntRange(1),
@@ -54,7 +46,7 @@ from cluster.testing.cluster import Cluster
     help="Most trials of one fault.",
 )
 @click.option("--lag", default="2s", show_default=True, help="How long a cache stays behind.")
-@renamed("--settle", was="--quiet", default="1s", show_default=True, help="Time without a write that ends a step.")
+@click.option("--settle", default="1s", show_default=True, help="Time without a write that ends a step.")
 @click.option("--within", default="60s", show_default=True, help="Time to finish a step.")
 @click.option("--ignore", multiple=True, metavar="PATH", help="Fields not to compare: 'status.attempts*'.")
 @click.option("--up", default="", metavar="OPTIONS", help="Options of `up` for its cluster.")

@@ -36,7 +36,7 @@ cluster_option = click.option("--cluster", default="dev", show_default=True, hel
 
 
 def in_cluster(function: Callable[..., Coroutine[Any, Any, int | None]]) -> Callable[..., int]:
-    """As `command`, but --name is left for the container."""
+    """As `command`, but the function gets the running cluster."""
 
     async def run(cluster: str, options: dict[str, Any]) -> int:
         async with RunningCluster.named(cluster) as running:

@@ -38,7 +38,6 @@ from cluster._library.injection import faults
 from cluster._library.injection.fault_list import Row, current_status, spec_of
 from cluster._library.lifecycle.startup import wait_started
 from cluster._library.notices import notice
-from cluster._library.spec.option_names import renamed
 from cluster._world.container_rules import (
     CONTAINER_RULES,
     ContainerClock,
@@ -84,9 +83,9 @@ def _without_cluster(words: Sequence[str]) -> Iterator[str]:
     """The cluster's own record names a fault by these words, so its name would only be in the way."""
     rest = iter(words)
     for word in rest:
-        if word in ("--cluster", "--name"):
+        if word == "--cluster":
             next(rest, None)
-        elif not word.startswith(("--cluster=", "--name=")):
+        elif not word.startswith("--cluster="):
             yield word
 
 
@@ -340,8 +339,7 @@ def _warn_of_abrupt_ends(
 def _power_option(name: str, field: str, choices: Sequence[str]) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
     spec = ACTIONS["poweroff"].fields[field]
     text = f"{spec.doc[0].upper()}{spec.doc[1:]}."
-    was = [] if name == f"--{field}" else [f"--{field}"]
-    return renamed(name, field, was=was, type=click.Choice(choices), default=spec.default, show_default=True, help=text)
+    return click.option(name, field, type=click.Choice(choices), default=spec.default, show_default=True, help=text)
 
 
 def _host_command(does: HostCommand, doc: str, *options: Callable[..., Any]) -> click.Command:

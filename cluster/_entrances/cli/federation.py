@@ -22,7 +22,6 @@ from cluster._library.connection.cluster_folder import folder, own_folder
 from cluster._library.federation import processes, request
 from cluster._library.lifecycle.certificates import KUBECONFIG
 from cluster._library.spec import timer_options
-from cluster._library.spec.option_names import renamed
 from cluster._world.proc.text_log import LEVELS
 
 if TYPE_CHECKING:
@@ -40,12 +39,8 @@ def federation_command() -> None:
 
 @federation_command.command("up")
 @click.option("--members", metavar="NAMES", help="Names of the members, comma-separated, such as east,west.")
-@renamed(
-    "--pull-members",
-    "pull",
-    was="--pull",
-    metavar="NAMES",
-    help="Members whose agent fetches their work. The hub pushes to the others.",
+@click.option(
+    "--pull-members", metavar="NAMES", help="Members whose agent fetches their work. The hub pushes to the others."
 )
 @click.option("--failover/--no-failover", default=None, help="Move work away from a lost member.  [default: off]")
 @click.option("--masters", type=int, help="Masters of each member.  [default: 1]")
@@ -195,10 +190,9 @@ def _row(name: str, each: MemberStatus) -> list[str]:
 
 @federation_command.command("join")
 @click.argument("member")
-@renamed(
+@click.option(
     "--pull-mode/--push-mode",
     "pull",
-    was="--pull/--push",
     default=None,
     help="Whether an agent in the member fetches its work.  [default: push]",
 )

@@ -28,7 +28,7 @@ from cluster._kubernetes.topology import workers
 from cluster._library.connection.cluster_folder import folder, own_folder, suggest
 from cluster._library.connection.running_cluster import RunningCluster, opened
 from cluster._library.lifecycle import boot
-from cluster._library.spec.option_names import cluster_option, renamed
+from cluster._library.spec.option_names import cluster_option
 from cluster._library.spec.runtime_choice import default_runtime
 from cluster._library.spec.subnets import free_subnet
 from cluster._world.proc.launch import is_running
@@ -152,13 +152,8 @@ async def check_command(cluster: str, output: str, within: str) -> int:
 
 @gym_command.command("answer")
 @click.argument("words", nargs=-1, metavar="[CAUSE PLACE...]")
-@renamed(
-    "-f",
-    "--filename",
-    "file",
-    was="--file",
-    type=click.Path(path_type=Path),
-    help="YAML or JSON with `cause` and `places`.",
+@click.option(
+    "-f", "--filename", "file", type=click.Path(path_type=Path), help="YAML or JSON with `cause` and `places`."
 )
 @_command
 async def answer_command(cluster: str, output: str, words: tuple[str, ...], file: Path | None) -> int:

@@ -24,7 +24,6 @@ from cluster._experiments.hunt.drawing import catalogue_of, is_of_real_applicati
 from cluster._experiments.hunt.realizing import validate
 from cluster._experiments.scenario.model import Scenario
 from cluster._library.experiments.run_folders import new_folder
-from cluster._library.spec.option_names import renamed
 from cluster._world.sim.schedule import parse_schedule
 
 _SHIPPED = ("store", "cluster", "timers", "machines", "federation")
@@ -54,7 +53,7 @@ _DEFAULT_SECONDS = 60.0
 @click.option("--seeds", "count", default="", help="Try at most this many seeds, or those from A to B-1: A:B.")
 @click.option("--seed", type=click.IntRange(0, 10**14), default=None, help="Begin with this seed.")
 @click.option("--jobs", default="auto", show_default=True, help="Processes that share the seeds.")
-@renamed("--dask", "on", was="--on", metavar="URL", default="", help="Use this Dask cluster: dask://HOST:PORT.")
+@click.option("--dask", "on", metavar="URL", default="", help="Use this Dask cluster: dask://HOST:PORT.")
 @click.option("--schedule", default="", help="Order messages by random priorities, as in pct:3.")
 @click.option(
     "--shrink-for",

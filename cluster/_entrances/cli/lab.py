@@ -45,7 +45,6 @@ from cluster._entrances.cli.lab_up import up_command
 from cluster._entrances.cli.lab_verify import verify_command
 from cluster._entrances.cli.output import render_table
 from cluster._library.notices import warn_of_private_file
-from cluster._library.spec.option_names import renamed
 
 KEY_BYTES, INPUT, HAND_IN = lab_options.KEY_BYTES, lab_options.INPUT, lab_options.HAND_IN
 EXPLAINED = 2
@@ -72,12 +71,8 @@ def list_command() -> None:
 @click.argument("name", metavar="LAB")
 @click.argument("folder", type=PATH, required=False)
 @student_option
-@renamed(
-    "--carry-over",
-    "earlier",
-    was="--from",
-    type=FOLDER,
-    help="Carry your Python files over from the folder of an earlier lab.",
+@click.option(
+    "--carry-over", "earlier", type=FOLDER, help="Carry your Python files over from the folder of an earlier lab."
 )
 @click.option("--ours", metavar="FILE", multiple=True, help="Go on with our solution of an earlier lab for this file.")
 @rubric_option
@@ -289,7 +284,7 @@ def _challenge_zip(challenge: str, key: bytes, start: str, build: str, packages:
 
 @lab_command.command("new")
 @click.argument("folder", type=PATH)
-@renamed("--template", "name", was="--from", default="", help="Copy this lab; by default lab 2.")
+@click.option("--template", "name", default="", help="Copy this lab; by default lab 2.")
 @click.option(
     "--scenario", "scenarios", type=INPUT, multiple=True, help="Make the lab from this scenario with own hosts."
 )

@@ -14,7 +14,6 @@ from cluster._experiments.history.run import Run
 from cluster._library.experiments.read_files import files_of_run
 from cluster._library.experiments.runs import COMPARISON, PAGE, load_run
 from cluster._library.messages.run_bodies import bodies_of
-from cluster._library.spec.option_names import renamed
 
 _BODIES_BEFORE = 10.0
 """A page has room for only so many bodies. With --around, they begin so many seconds before that time."""
@@ -22,12 +21,8 @@ _BODIES_BEFORE = 10.0
 
 @click.command("report")
 @click.argument("folders", nargs=-1, required=True, metavar="DIR [DIR2]", type=click.Path(path_type=Path))
-@renamed(
-    "--out",
-    "target",
-    was=("-o", "--output"),
-    type=click.Path(path_type=Path),
-    help="File to write.  [default: a file in the (last) folder]",
+@click.option(
+    "--out", "target", type=click.Path(path_type=Path), help="File to write.  [default: a file in the (last) folder]"
 )
 @click.option("--around", default="", metavar="TIME", help="Draw the messages of a long run around this time: 420s.")
 @click.option("--bodies", is_flag=True, help="Let a click on a message of a simulated run show its body.")

@@ -60,7 +60,6 @@ from cluster._library.experiments.repetition import plain_for_labs, scenario_to_
 from cluster._library.experiments.requirements import check_requirements, with_own_images
 from cluster._library.experiments.run_folders import new_folder
 from cluster._library.experiments.runs import replaying
-from cluster._library.spec.option_names import renamed
 from cluster._library.spec.replacements import add_labs, check_labs
 from cluster._world.journal import Record
 from cluster._world.wire import pack, unpack
@@ -102,7 +101,7 @@ _WHY_DIFFERENT = {
 @click.option(
     "--out", "directory", default="", help="Folder to record the run in.  [default: a new one in .capstan/runs]"
 )
-@renamed("--cluster", "on", was="--on", metavar="NAME", default="", help="Use this running cluster.")
+@click.option("--cluster", "on", metavar="NAME", default="", help="Use this running cluster.")
 @click.option("--dask", default="", metavar="URL", help="With --seeds: use this Dask cluster, dask://HOST:PORT.")
 @click.option(
     "--schedule",
@@ -128,13 +127,8 @@ _WHY_DIFFERENT = {
 @click.option("--jobs", default="auto", show_default=True, help="Processes that share the seeds.")
 @click.option("--control", is_flag=True, help="After a green run, test that each check fails without its mechanism.")
 @click.option("--shrink", is_flag=True, help="Reduce a scenario that fails to the smallest one that does.")
-@renamed(
-    "--keep-failures",
-    "keep",
-    was="--keep",
-    metavar="DIR",
-    default="",
-    help="With --seeds: record failing runs in this folder.",
+@click.option(
+    "--keep-failures", "keep", metavar="DIR", default="", help="With --seeds: record failing runs in this folder."
 )
 @click.option("--report/--no-report", "report", default=True, show_default=True, help="Write the HTML report.")
 @click.option("--details", is_flag=True, help="Print every check and gap of a run that holds, too.")

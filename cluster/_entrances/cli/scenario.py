@@ -22,7 +22,7 @@ from cluster._experiments.scenario.notes import notes
 from cluster._experiments.scenario.yaml_source import FileError
 from cluster._library.notices import notice
 from cluster._library.private_files import write_unmasked
-from cluster._library.spec.option_names import cluster_option, renamed
+from cluster._library.spec.option_names import cluster_option
 
 
 @click.group("scenario")
@@ -143,7 +143,7 @@ def _of_other_sort(path: str) -> list[UsageError]:
 
 
 @scenario_command.command("schema")
-@renamed("--out", "path", was=("-o", "--output"), default="-", help="File to write; - for standard output.")
+@click.option("--out", "path", default="-", help="File to write; - for standard output.")
 def schema_command(path: str) -> int:
     """Print the JSON schema of scenario files, which gives editors completion and checks."""
     _write(path, schema_text())
@@ -159,15 +159,10 @@ def schema_text() -> str:
 
 @scenario_command.command("convert")
 @click.argument("path", metavar="FILE")
-@renamed(
-    "--to-format",
-    "form",
-    was="--to",
-    required=True,
-    type=click.Choice(["capstan", "chaostoolkit"]),
-    help="Format to write.",
+@click.option(
+    "--to-format", "form", required=True, type=click.Choice(["capstan", "chaostoolkit"]), help="Format to write."
 )
-@renamed("--out", "target", was=("-o", "--output"), default="-", help="File to write; - for standard output.")
+@click.option("--out", "target", default="-", help="File to write; - for standard output.")
 @click.option("--launcher", default="capstan", show_default=True, help="chaostoolkit: program that injects the faults.")
 @cluster_option(text="chaostoolkit: cluster to inject them into.")
 @click.option("--partly", is_flag=True, help="chaostoolkit: leave out what it cannot express, and name it.")

@@ -10,7 +10,6 @@ import click
 
 from cluster._base.program import program
 from cluster._entrances.cli import output as out
-from cluster._library.spec.option_names import renamed
 from cluster._survive.application.options import FAIL_ON
 from cluster._survive.command.answer import JSON, MARKDOWN, PAGE, SARIF
 from cluster._survive.command.request import survive
@@ -26,10 +25,9 @@ from cluster._survive.trials.executor import Step
 
 @click.command("survive")
 @click.argument("paths", metavar="[PATH]...", nargs=-1)
-@renamed(
+@click.option(
     "--cluster",
     "on",
-    was="--on",
     metavar="NAME",
     default="",
     help="Break the application in this running cluster, instead of reading files.",

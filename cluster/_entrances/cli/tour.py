@@ -23,10 +23,7 @@ from cluster._base.state_folder import STATE, guard
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.tour_parts import shop, stages
 from cluster._entrances.cli.tour_parts.report import TourReport
-from cluster._entrances.cli.tour_parts.stages import fetch
-from cluster._entrances.cli.tour_parts.steps import LABELS, take_steps
-from cluster._entrances.cli.tour_parts.watcher import Listener, ObjectWatcher
-from cluster._kubernetes.api.meta import Object
+from cluster._entrances.cli.tour_parts.steps import take_steps
 from cluster._library.connection.cluster_folder import suggest
 from cluster._library.connection.running_cluster import opened
 from cluster._library.lifecycle import boot
@@ -35,15 +32,11 @@ from cluster._world.proc.ownership import is_made_by, note_maker
 from cluster._world.sim import SimWorld
 from store.engines import engine
 
-__all__ = ["LABELS", "NAME", "Listener", "Object", "ObjectWatcher", "TourReport", "fetch", "tour_command"]
-"""Earlier releases defined all of these here."""
-
 NAME = "tour"
 
 
 @click.command("tour")
 @out.as_json
-@click.option("--json", "as_json", is_flag=True, hidden=True)
 @click.option(
     "--world",
     type=click.Choice(["sim", "proc"]),
@@ -53,7 +46,7 @@ NAME = "tour"
 @click.option(
     "--store", type=click.Choice(["raft", "raftos"]), default="raft", show_default=True, help="The store's engine."
 )
-def tour_command(output: str, as_json: bool, world: str | None, keep: bool, store: str = "raft") -> int:
+def tour_command(output: str, world: str | None, keep: bool, store: str = "raft") -> int:
     """Start a cluster, use it, break it, and stop it, with an explanation of each step.
 
     It takes about a minute: a Deployment behind a Service, a partition of the store, the failover of a worker, a
@@ -62,7 +55,7 @@ def tour_command(output: str, as_json: bool, world: str | None, keep: bool, stor
         remedy = "leave out --keep or --world sim"
         raise UsageError("a simulated cluster ends with its command", place="--keep", remedy=remedy)
     engine(store)
-    tour = TourReport(quiet=as_json or output == "json", data={"world": world or "proc"})
+    tour = TourReport(quiet=output == "json", data={"world": world or "proc"})
     where = Path.cwd() / STATE / NAME
     tour.write_line("This tour starts a cluster, deploys to it, cuts its store in two, and powers a worker off.")
     tour.write_line("Then it finds out what takes a small shop down.\n")

@@ -77,7 +77,7 @@ class CampaignStatistics:
         return "holds" if self.outcomes["holds"] == len(self.seeds) and not self.interrupted else "unknown"
 
     def data(self) -> Mapping[str, Any]:
-        """The summary as plain data, for --json."""
+        """The summary as plain data, for `-o json`."""
         return {
             "seeds": {"from": self.seeds.start, "to": self.seeds.stop - 1, "asked": len(self.seeds), "done": self.done},
             "outcome": self.outcome,

@@ -18,7 +18,7 @@ SHARED = (
 )
 """These options of `up` hold for the hub and all members."""
 _OF_HUB = ("hub_masters", "subnet", "log_level")
-_IN_UP = {"pull_images": "pull", "hub_masters": "masters"}
+_IN_UP = {"hub_masters": "masters"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,7 @@ class Request:
 def read(members: Members | None, given: Mapping[str, Any]) -> Request:
     """Raises UsageError for an option that does not exist, or a value that no federation can have."""
     rest = dict(given)
-    pull = [name for key in ("pull_members", "pull") for name in read_names(rest.pop(key, ()), key)]
+    pull = read_names(rest.pop("pull_members", ()), "pull_members")
     failover = rest.pop("failover", None)
     every = member_fields({name: rest.pop(name) for name in ("masters", "workers") if name in rest}, "federation up")
     for name in rest.keys() - {*SHARED, *_OF_HUB}:
@@ -62,7 +62,9 @@ def read(members: Members | None, given: Mapping[str, Any]) -> Request:
         wanted = {name: member_fields(stated.get(name) or {}, name) for name in read_names(members, "members")}
     for name in pull:
         if wanted is None or name not in wanted:
-            raise UsageError(f"{name!r} is not among the members", place="pull", remedy="name it in --members too")
+            raise UsageError(
+                f"{name!r} is not among the members", place="pull_members", remedy="name it in --members too"
+            )
         wanted[name]["pull"] = True
     request = Request(wanted, every, rest, failover)
     options.from_keywords(request.hub_keywords())

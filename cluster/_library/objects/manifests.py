@@ -105,11 +105,6 @@ def standard_input() -> str:
     return sys.stdin.read() if stream is None else reader.read_stream(stream, "standard input")
 
 
-def parse_text(text: str, name: str) -> list[Object]:
-    """The objects of one file; `kind: List` is opened."""
-    return [document.object for document in parse(text, name)]
-
-
 def parse(text: str, name: str) -> list[Document]:
     parsed = reader.parse_manifest(text, name)
     warn(parsed.warnings, name)

@@ -22,7 +22,6 @@ from cluster._library.lifecycle.addons import upstream_servers
 from cluster._library.lifecycle.certificates import DAYS
 from cluster._library.spec import added, kubelet_options, scheduler_config, timer_options
 from cluster._library.spec.etcd import FLAGS, etcd_of, flags_of
-from cluster._library.spec.option_names import renamed
 from cluster._library.spec.packs import with_packs
 from cluster._library.spec.replacements import DISPENSABLE, NONE, check_replacements, parse_replace
 from cluster._library.spec.runtime_choice import check_runtime, with_runtime
@@ -263,10 +262,9 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
     help="Sysctls that pods may set besides the safe ones, comma-separated.",
 )
 @click.option("--strict-images/--no-strict-images", help="Fail to pull what `image ls` does not show.")
-@renamed(
+@click.option(
     "--pull-images/--no-pull-images",
     "pull",
-    was="--pull/--no-pull",
     help="Let kubelets download the images that were neither loaded nor built.",
 )
 @click.option("--dns/--no-dns", help="Install kube-dns, and let pods ask it.  [default: on for real pods]")
@@ -371,7 +369,7 @@ _AS_WORD: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
 
 
 def _option_for(keyword: str) -> click.Parameter:
-    """Returns the option that has this keyword as its name, or as an earlier one. Raises UsageError."""
+    """Returns the option that has this keyword as its name. Raises UsageError."""
     options = {name[2:].replace("-", "_"): option for option in _declared.params for name in option.opts}
     options["timers"] = options.pop("timer")  # it takes several at once, like the field of scenarios
     if keyword in options:

@@ -80,7 +80,7 @@ def check_runtime(spec: ClusterSpec) -> None:
     if spec.runtime == "process" and spec.workers and not spec.pack and (why := why_unguarded()):
         notice(f"warning: with the runtime `process` {UNGUARDED} here, because {why}")
     if spec.pull and spec.runtime != "container":
-        remedy = "--runtime container, or --no-pull"
+        remedy = "--runtime container, or --no-pull-images"
         raise UsageError(f"the runtime {spec.runtime} runs no real images", place="--pull-images", remedy=remedy)
     if spec.addresses.private and spec.runtime == "simulated":
         text, remedy = "simulated pods have no network namespaces", "--runtime container, or --pod-network loopback"

@@ -114,7 +114,7 @@ def test_an_image_that_is_not_at_hand_means_the_simulator_and_strict_fails_on_an
         ([deployment(), service()], [".", "--zones", "3", "--nodes", "2"], "2 nodes cannot be in 3 zones"),
         ([deployment(), service()], [".", "--start-time", "wbe=5s"], "--start-time: there is no workload wbe"),
         ([deployment(), service()], [".", "--start-time", "soon"], "--start-time: "),
-        ([], ["--on", "dev", "--nodes", "3"], "a running cluster has its own nodes"),
+        ([], ["--cluster", "dev", "--nodes", "3"], "a running cluster has its own nodes"),
         ([deployment(), service()], [".", "--faults", "kil"], "there is no fault 'kil'; some of kill,"),
         ([deployment(), service()], [".", "--url", "http://wbe/"], "--url: the application has no Service wbe"),
         ([deployment(), service()], [".", "--url", "http://web:81/"], "--url: Service web has no port 81"),
@@ -122,8 +122,8 @@ def test_an_image_that_is_not_at_hand_means_the_simulator_and_strict_fails_on_an
         ([deployment(), service()], [".", "--set", "a=b"], "--set: is for a Helm chart"),
         ([deployment(), service()], [".", "--within", "0"], "--within: 0 is not possible"),
         ([deployment(), service()], [".", "--out", "."], "is not empty"),
-        ([deployment(), service()], [".", "--on", "dev"], "--cluster: takes the application from the cluster"),
-        ([], ["--on", "dev"], "there is no cluster 'dev' here"),
+        ([deployment(), service()], [".", "--cluster", "dev"], "--cluster: takes the application from the cluster"),
+        ([], ["--cluster", "dev"], "there is no cluster 'dev' here"),
     ],
 )
 def test_bad_input_is_refused_before_anything_is_written(objects, words, said, capsys):
@@ -154,7 +154,7 @@ def test_an_application_that_does_not_work_gets_no_fault(objects, said, capsys):
 def test_a_round_of_the_gym_is_not_healed(capsys):
     write(".capstan/dev/cluster.json", json.dumps(asdict(ClusterSpec(runtime="container"))))
     write(".capstan/dev/gym.json", "{}")
-    assert main(["survive", "--on", "dev"]) == 2
+    assert main(["survive", "--cluster", "dev"]) == 2
     assert "the gym's incident would spoil its runs; end the round first" in capsys.readouterr().err
 
 

@@ -34,7 +34,7 @@ def capstan(directory, name):
     """Yields the kubeconfig of a new cluster. Its logs stay in `directory`/.capstan."""
 
     def run(*arguments):
-        command = [sys.executable, ROOT / "launch.py", *arguments, "--name", name]
+        command = [sys.executable, ROOT / "launch.py", *arguments, "--cluster", name]
         return subprocess.run(command, cwd=directory, stdout=subprocess.DEVNULL)
 
     try:

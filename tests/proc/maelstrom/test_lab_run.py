@@ -122,7 +122,7 @@ def test_a_run_has_a_page():
     folder = ".capstan/runs/kafka-seed0"
     expect(invoke([folder], report_command), 0)
     assert "inconsistent offsets" in Path(folder, "report.html").read_text()
-    expect(invoke([folder, "--to", "edn", "-o", "out.edn"], check_command), 0)
+    expect(invoke([folder, "--to-format", "edn", "--out", "out.edn"], check_command), 0)
     expect(invoke(["out.edn", "--model", "kafka"], check_command), 1)
 
 

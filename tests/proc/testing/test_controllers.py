@@ -144,7 +144,7 @@ def small(mistake):
 @pytest.mark.soak
 def test_a_careful_operator_holds_under_every_fault(tmp_path):
     (tmp_path / "steps.yaml").write_text("---\n".join((EXAMPLES / "steps.yaml").read_text().split("---\n")[:4]))
-    options = "--steps steps.yaml --lag 0.1 --quiet 0.1 --within 120".split()
+    options = "--steps steps.yaml --lag 0.1 --settle 0.1 --within 120".split()
     with free_subnet() as subnet:
         options += ["--setup", str(EXAMPLES / "definition.yaml"), "--up", f"--workers 1 --subnet {subnet}"]
         said = Shell(tmp_path).run("check-operator", *options, "--", *small("none"))

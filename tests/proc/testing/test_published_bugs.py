@@ -137,7 +137,7 @@ def test_an_operator_in_a_pod(tmp_path, network, image, resource, status, words)
     files = {name: (PUBLISHED / name).read_text() for name in ("library.py", "yugabyte_35.py")} | {"main.py": ELECTED}
     text = MANIFESTS.replace("RESOURCE", resource).replace("IMAGE", image).replace("FILES", json.dumps(files))
     (tmp_path / "operator.yaml").write_text(text)
-    options = "--setup operator.yaml --workload operator --fault stale --lag 0.1 --quiet 0.2".split()
+    options = "--setup operator.yaml --operator operator --trial stale --lag 0.1 --settle 0.2".split()
     options += ["--setup", str(PUBLISHED / "definition.yaml"), "--steps", str(PUBLISHED / "yugabyte_35.yaml")]
     with free_subnet() as subnet:
         up = f"--workers 1 --no-dns --subnet {subnet} --pod-network {network}"

@@ -116,6 +116,8 @@ def _for_option(name: str, answers: Answers) -> str:
     line = answers.line
     if words := _command_first(line):
         return f"options stand after the command: `{answers.command(*words)}`"
+    if name == "--name" and (answer := intentions.PHRASES.get(" ".join(line.words[:2]))):  # kind's `delete cluster`
+        return answers.fill(answer)
     if answer := intentions.OPTIONS.get(" ".join([*line.path, name])):
         return answers.fill(answer)
     shown = [each for option in line.known_options() for each in shown_names(option)]

@@ -12,9 +12,6 @@ from cluster._base.program import command_line, named_cluster
 from cluster._base.state_search import find_cluster
 from cluster._entrances.cli.typed_line import TypedLine, read_line
 
-_OWN_OPTIONS = ("--cluster", "--name")
-"""kubectl does not have these."""
-
 
 @dataclass(frozen=True, slots=True)
 class Answers:
@@ -34,11 +31,13 @@ class Answers:
             return shlex.quote(self._kubeconfig())
         if text == "kubectl":
             words = self.line.words[self.line.words[0] == "kubectl" :]
-            return shlex.join(("kubectl", "--kubeconfig", self._kubeconfig(), *_without_own_options(words)))
+            return shlex.join(("kubectl", "--kubeconfig", self._kubeconfig(), *_without_cluster(words)))
         return self.command(*self._for_cluster(shlex.split(text)))
 
     def _cluster(self) -> str:
         match self.line.words:
+            case ["create" | "delete", "cluster", "--name", name, *_]:  # as kind has it
+                return name
             case ["create" | "delete", "cluster", name, *_] | ["cluster", "create" | "delete", name, *_]:
                 if not name.startswith("-"):
                     return name
@@ -57,12 +56,12 @@ class Answers:
         return str(find_cluster(self._cluster()) / KUBECONFIG)
 
 
-def _without_own_options(words: Sequence[str]) -> list[str]:
+def _without_cluster(words: Sequence[str]) -> list[str]:
     kept, rest = [], list(words)
     while rest and rest[0] != "--":
         word = rest.pop(0)
-        if word in _OWN_OPTIONS:
+        if word == "--cluster":
             del rest[:1]
-        elif word.partition("=")[0] not in _OWN_OPTIONS:
+        elif word.partition("=")[0] != "--cluster":
             kept.append(word)
     return [*kept, *rest]

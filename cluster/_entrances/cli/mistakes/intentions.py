@@ -121,7 +121,7 @@ OPTIONS = _each(
 
 OTHER_NAMES = _each(
     {
-        "--context, --kubeconfig, --profile, -p": "--cluster NAME",
+        "--context, --kubeconfig, --name, --profile, -p": "--cluster NAME",
         "--duration, --time, --timeout, --during": "--for DURATION",
         "--json, --format": "--output json",
         "--sim, --simulate, --simulator": "--world sim",

@@ -18,7 +18,6 @@ from cluster._kubernetes.topology import members
 from cluster._library.connection.cluster_folder import suggest
 from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.connection.store_clients import SAME_REVISIONS, MaintenanceClient, maintenance_client, raft_only
-from cluster._library.spec.option_names import renamed
 from cluster._world.proc.layout import Layout
 from store.client.client import Conflicts, MemberStatus
 from store.engines import Store
@@ -294,14 +293,7 @@ async def move_leader_command(member: str, output: str, cluster: str) -> int:
 
 @store_command.command("compact")
 @click.argument("revision", type=NUMBER, required=False)
-@renamed(
-    "--keep-revisions",
-    "keep",
-    was="--keep",
-    type=click.IntRange(min=0),
-    default=None,
-    help="Number of revisions to keep.",
-)
+@click.option("--keep-revisions", "keep", type=click.IntRange(min=0), default=None, help="Number of revisions to keep.")
 @out.as_json
 @command
 async def compact_command(revision: int | None, keep: int | None, output: str, cluster: str) -> int:

@@ -35,7 +35,10 @@ def saved(tmp_path, monkeypatch):
 @pytest.mark.parametrize(("word", "value"), VALUES.items())
 def test_values_are_those_of_kubectl(word, value):
     text = manifest([word])
-    for obj in (*manifests.parse_text(text, "f"), decode_body(f"{text}\n".encode(), "application/yaml")):
+    for obj in (
+        *(document.object for document in manifests.parse(text, "f")),
+        decode_body(f"{text}\n".encode(), "application/yaml"),
+    ):
         assert json.dumps(obj["spec"]["values"], sort_keys=True) == json.dumps([value], sort_keys=True)
 
 
@@ -61,7 +64,7 @@ def test_a_refusal_names_the_cause(text, message, saved):
 
 
 def test_what_is_hardly_meant_is_warned_of(capsys):
-    manifests.parse_text(f"{MAP}  a: “b”\n  a: c\n  on: d\n", "f")
+    manifests.parse(f"{MAP}  a: “b”\n  a: c\n  on: d\n", "f")
     assert [line.partition(";")[0] for line in capsys.readouterr().err.splitlines()] == [
         "Warning: f:8: '“b”' is taken letter for letter",
         "Warning: f:9: 'a' stands here twice",

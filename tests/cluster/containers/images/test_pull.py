@@ -219,7 +219,7 @@ def test_a_kubelet_pulls_with_the_secret_of_its_pod(host):
     opaque = secret | {"metadata": {"name": "opaque"}}
     secret["type"] = "kubernetes.io/dockerconfigjson"
     # Without DNS the cluster has no pod of its own, so the only name that it pulls is the one on loopback.
-    with Cluster.up(masters=1, workers=1, pull=True, dns=False) as cluster:
+    with Cluster.up(masters=1, workers=1, pull_images=True, dns=False) as cluster:
         cluster.apply([secret, opaque, pod("without", imagePullSecrets=[{"name": "missing"}, {"name": "opaque"}])])
         cluster.wait(lambda: event("without", "access is denied") and event("without", "pull secrets missing, opaque"))
         cluster.delete("Pod", "without")

@@ -25,6 +25,6 @@ def lab(tmp_path, monkeypatch, capsys):
 
 @pytest.fixture
 def short(lab):
-    lab("new short --from 6")
+    lab("new short --template 6")
     drop_search("short")
     change("short/lab.yaml", "hours: 4", "hidden: 5")

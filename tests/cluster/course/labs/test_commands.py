@@ -153,7 +153,7 @@ def test_verify_finds_a_faulty_lab(lab, file, old, new, status, text):
     [
         ("start 99", "no lab '99'"),
         ("start 2 --ours raft.py", "builds on no earlier lab"),
-        ("start 3 --from .", "has no Python files"),
+        ("start 3 --carry-over .", "has no Python files"),
         ("grade . --lab 2 --key key --roster key", "names no students"),
         ("start 2 key", "exists already"),
         ("check", "no student.yaml names a lab"),
@@ -172,15 +172,15 @@ def test_a_lab_starts_with_the_students_earlier_files_or_with_ours(lab):
     Path("old/raft.py").write_text("import helper  # broken")
     Path("old/helper.py").write_text("# mine")
     assert "It needs your raft.py of lab 03-log" in lab("start 4 plain --student ada")
-    assert "for ada" in lab("start 4 own --from old")
+    assert "for ada" in lab("start 4 own --carry-over old")
     assert Path("own/raft.py").read_text() == "import helper  # broken"
-    lab("start 4 ours --from old --ours raft.py")
+    lab("start 4 ours --carry-over old --ours raft.py")
     assert Path("ours/helper.py").read_text() == "# mine"
     assert Path("ours/wal.py").read_text() == Path("plain/wal.py").read_text()
     four = shipped_lab("4")
     Path("ours/wal.py").write_text(four.files("reference", four.parameters_of("ada"))["wal.py"])
     assert "note: started with our raft.py\nada: 94 of 100 points" in lab("check ours --seeds 1", 1)
-    lab("start 5 next --from ours")
+    lab("start 5 next --carry-over ours")
     assert 'ours: ["raft.py"]' in Path("next/student.yaml").read_text()
 
 

@@ -31,7 +31,7 @@ def solution(student, folder=""):
 
 @pytest.fixture
 def grade(lab):
-    lab("new short --from 6")
+    lab("new short --template 6")
     drop_search("short")
     change("short/lab.yaml", "hours: 4", "hidden: 2")
 

@@ -51,7 +51,7 @@ def test_all_mutants_together_meet_the_bar(name, lab):
 
 
 def test_a_mutant_that_only_the_search_catches_is_no_survivor(lab):
-    lab("new mine --from 10")
+    lab("new mine --template 10")
     reference = "mine/reference/proxy.py"
     change(reference, 'in obj["endpoints"]:', "in entries(obj):")
     # Without its first `return`, only the last copy of an entry counts. No seed lists one twice in a slice.
@@ -70,7 +70,7 @@ def test_a_mutant_that_only_the_search_catches_is_no_survivor(lab):
 @pytest.fixture
 def verify(lab):
     """Runs `lab verify` on a copy of lab 6 in the folder `mine`."""
-    lab("new mine --from 6")
+    lab("new mine --template 6")
     drop_search("mine")
     change("mine/lab.yaml", "[cache, cache-orders]", "[cache]")
     return lambda options, status=0: lab(f"verify mine --mutants-only --mutant-seeds 1 {options}", status)

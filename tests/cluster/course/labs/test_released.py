@@ -1,5 +1,7 @@
 """The references of a released course keep their points under the grader of today."""
 
+import ast
+import importlib
 import io
 import subprocess
 import tarfile
@@ -24,6 +26,17 @@ def sources(release, paths, suffixes):
         pytest.skip(f"the history of this checkout does not reach back to {release}")
     with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as tar:
         return {f.name: tar.extractfile(f).read().decode() for f in tar if f.isfile() and f.name.endswith(suffixes)}
+
+
+@pytest.mark.parametrize("release", [RELEASE, "6f8253fc", "264e5c23", "4ea8d34f", "bbb46362", "140a2955", "0a70b155"])
+def test_what_the_handed_out_files_import_still_exists(release):
+    imported = set()
+    for name, text in sources(release, ["labs"], (".py",)).items():
+        for node in ast.walk(ast.parse(text, name)):
+            if isinstance(node, ast.ImportFrom) and (node.module or "").startswith(("cluster.", "nodes.", "capstan")):
+                imported.update((node.module, alias.name) for alias in node.names)
+    assert {"cluster.labs.raft", "cluster.controllers.plan", "nodes.proxy.table"} <= {module for module, _ in imported}
+    assert [(module, name) for module, name in imported if not hasattr(importlib.import_module(module), name)] == []
 
 
 @pytest.fixture(scope="module")

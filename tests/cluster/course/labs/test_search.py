@@ -181,6 +181,6 @@ def test_bad_options_are_refused(lab, number, options, text):
 
 
 def test_a_lab_names_a_search_that_exists(lab):
-    lab("new own --from 2")
+    lab("new own --template 2")
     change("own/lab.yaml", "search: elections", "search: everything")
     assert "no search 'everything'; one of once, elections, log" in lab("start own", 2)

@@ -59,7 +59,7 @@ def test_a_row_is_matched_only_if_name_number_and_login_agree(roster, name, numb
 
 @pytest.fixture
 def grade(lab):
-    lab("new short --from 6")
+    lab("new short --template 6")
     drop_search("short")
     change("short/lab.yaml", "hours: 4", "hidden: 1")
     return lambda line, status: lab(f"grade in.zip --roster class.csv --lab short --key key {line}", status)

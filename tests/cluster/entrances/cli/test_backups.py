@@ -189,7 +189,7 @@ def test_the_commands_say_what_is_in_a_backup_and_what_is_not(tmp_path, monkeypa
     for line, warning in (
         ("store backup b --from-disk", "is not in the backup: default/db\n"),
         ("store verify b", "is not in the backup: default/db\n"),
-        ("store restore b --name new", "will be bound to empty disks: default/db\n"),
+        ("store restore b --cluster new", "will be bound to empty disks: default/db\n"),
     ):
         assert main(line.split()) == 0
         said = capsys.readouterr().out

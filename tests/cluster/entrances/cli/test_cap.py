@@ -81,15 +81,15 @@ def test_several_lengths_give_the_tables_and_the_plot_of_a_sweep(
         (["--engines", "raft", "--seconds", "1,x"], "--seconds: '1,x' are no seconds"),
         (["--engines", "raft", "--seconds", "1,2", "--seeds", "500000"], "make 1,000,000 runs"),
         (["--seconds", "1,2", "--distance", "5"], "--distance: is for the latencies"),
-        (["--name", "x", "--pause", "0"], "--pause: a pause of 0 s is not possible"),
+        (["--cluster", "x", "--pause", "0"], "--pause: a pause of 0 s is not possible"),
         (["--engines", "raft,paxos"], "--engines: engine 'paxos' is unknown"),
         (["--engines", "etcd"], "--engines: engine 'etcd' cannot be started for a comparison"),
         (["--engines", "raft,raft"], "--engines: name at least one engine, and each once"),
         (["--engines", " , "], "--engines: name at least one engine, and each once"),
         (["--engines", "raft", "--seconds", "0"], "--seconds: a partition of 0 s is not possible"),
         (["--engines", "raft", "--distance", "-1"], "--distance: -1 ms between the sides are not possible"),
-        (["--name", "x", "--engines", "raft"], "--engines and --cluster exclude each other"),
-        (["--name", "x", "--out", "y"], "--out and --cluster exclude each other"),
+        (["--cluster", "x", "--engines", "raft"], "--engines and --cluster exclude each other"),
+        (["--cluster", "x", "--out", "y"], "--out and --cluster exclude each other"),
         (["--world", "moon"], "'moon' is not one of"),
         (["-o", "yaml"], "unknown output format 'yaml'"),
     ],
@@ -105,7 +105,7 @@ def test_what_cannot_be_meant_is_refused_in_one_line(
 
 
 def test_a_cluster_that_is_named_must_be_there(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["cap", "--name", "nowhere"]) == 2
+    assert main(["cap", "--cluster", "nowhere"]) == 2
     assert "there is no cluster 'nowhere' here" in capsys.readouterr().err
 
 

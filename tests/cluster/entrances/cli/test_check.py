@@ -62,7 +62,7 @@ def test_a_check_by_name_with_options(tmp_path: Path, capsys: pytest.CaptureFixt
 
 def test_a_history_is_converted(tmp_path: Path) -> None:
     path, target = saved(tmp_path, BAD), str(tmp_path / "out.edn")
-    assert main(["check", path, "--to", "edn", "-o", target]) == 0
+    assert main(["check", path, "--to-format", "edn", "--out", target]) == 0
     assert main(["check", target]) == 1
 
 
@@ -103,12 +103,12 @@ def test_the_operations_of_a_run_are_written_in_another_format(
     run = store_run()
     place, target = tmp_path / "run", tmp_path / "out.edn"
     run_directory.write(run, None, place)
-    assert main(["check", str(place), "--to", "edn", "-o", str(target)]) == 0
+    assert main(["check", str(place), "--to-format", "edn", "--out", str(target)]) == 0
     assert len(load(target.read_bytes(), "out").history) == len(run.operations)
     (place / run_directory.HISTORY).write_bytes((place / run_directory.HISTORY).read_bytes()[:-5])
-    assert main(["check", str(place), "--to", "edn", "-o", str(target)]) == 2
+    assert main(["check", str(place), "--to-format", "edn", "--out", str(target)]) == 2
     assert "--salvage" in capsys.readouterr().err
-    assert main(["check", str(place), "--to", "edn", "-o", str(target), "--salvage"]) == 0
+    assert main(["check", str(place), "--to-format", "edn", "--out", str(target), "--salvage"]) == 0
 
 
 def test_a_history_that_was_copied_out_of_a_run_is_refused_as_such(
@@ -163,7 +163,7 @@ def test_a_run_without_its_scenario_is_judged_by_checks_that_are_named(
         (["FILE", "--check", "linear"], "no check 'linear'"),
         (["FILE", "--check", "latency:atMost"], "'atMost' is not an option"),
         (["FILE", "--check", "latency:atmost=1"], "no option 'atmost'; did you mean 'atMost'?"),
-        (["FILE", "--to", "edn"], "--to-format: the file to write is missing"),
+        (["FILE", "--to-format", "edn"], "--to-format: the file to write is missing"),
         (["FILE", "--format", "edn"], "FILE:1: "),
         (["FILE", "-o", "xml"], "unknown output format 'xml'"),
         (["FOLDER", "--model", "lock"], "--model and --format are for a single file"),

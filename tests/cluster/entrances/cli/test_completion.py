@@ -42,7 +42,7 @@ def complete(tmp_path, monkeypatch, capsys):
         ("run --world=", "words --world=sim --world=proc"),
         ("survive --faults kill,ha", "words kill,hang"),
         ("-C shop/docs get --cluster ", "words east"),
-        ("-C shop get --name e", "words east"),
+        ("-C shop get --cluster e", "words east"),
         ("-C ", "folders"),
         ("apply -f ", "files"),
         ("image load ", "files"),

@@ -85,7 +85,7 @@ def test_new_lines_come_once(layout):
     [
         (["--component", "store-9"], "log: there is no log of 'store-9'; one of: store-0"),
         (["--component", "store-0", "--journal"], "journal: there is no journal of 'store-0'"),
-        (["--component", "store-0", "--name", "other"], "other/log: there is no log of 'store-0'; no component has"),
+        (["--component", "store-0", "--cluster", "other"], "other/log: there is no log of 'store-0'; no component has"),
         (["--component", "store-0", "web"], "logs: name a pod, labels or a component"),
         (["web", "--journal"], "logs: name a pod, labels or a component"),
     ],

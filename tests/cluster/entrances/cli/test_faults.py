@@ -219,7 +219,7 @@ def test_a_power_cut_takes_its_options_and_says_what_the_volumes_lost(world: Rec
         VolumeLoss("default/db", "/data", 12, 0, (FileLoss("/data/wal", 12),)),
         VolumeLoss("default/web", "/cache", spared="untracked"),
     ]
-    assert main(["poweroff", "worker-1", "--unsynced", "pages", "--order", "ext4"]) == 0
+    assert main(["poweroff", "worker-1", "--unsynced", "pages", "--write-order", "ext4"]) == 0
     assert (world.cut.unsynced, world.cut.order) == ("pages", "ext4")
     said = capsys.readouterr().out.splitlines()[1]
     assert "/data/wal of default/db: 12 bytes" in said

@@ -72,7 +72,7 @@ def test_the_reference_has_the_options_of_up_once():
         ("run x --url http://web/ --at-least 0.07", ["--at-least 0.07 means 7%"]),
         ("hunt store --for 10", ["--for 10 means 10 seconds"]),
         ("gym check --within 10", ["--within 10 means 10 seconds"]),
-        ("check-operator --quiet 2", ["--settle 2 means 2 seconds"]),
+        ("check-operator --settle 2", ["--settle 2 means 2 seconds"]),
         ("delay 100ms --for 0", []),
         ("loss 30", []),
         ("heal --for 5", []),

@@ -131,7 +131,7 @@ def test_errors_keep_their_lines_and_name_the_cluster(error, said, named, monkey
         raise error
 
     monkeypatch.setattr(cli, "main", fail)
-    assert main(["-C", "/", "get", "pods", "--name=x"]) != 0
+    assert main(["-C", "/", "get", "pods", "--cluster=x"]) != 0
     assert capsys.readouterr().err == said
 
 

@@ -32,7 +32,7 @@ def test_the_page_goes_into_the_folder(made: Path, capsys: pytest.CaptureFixture
 
 def test_it_goes_to_the_given_path(made: Path, tmp_path: Path) -> None:
     target = tmp_path / "elsewhere.html"
-    assert main(["report", str(made), "-o", str(target)]) == 0
+    assert main(["report", str(made), "--out", str(target)]) == 0
     assert target.exists()
     assert not (made / "report.html").exists()
 
@@ -93,7 +93,7 @@ def test_a_verdict_that_was_made_green_by_hand_is_refused(made: Path, capsys: py
 
 def test_a_place_that_cannot_be_written_is_named(made: Path, capsys: pytest.CaptureFixture[str]) -> None:
     target = made / "missing" / "page.html"
-    assert main(["report", str(made), "-o", str(target)]) == 2
+    assert main(["report", str(made), "--out", str(target)]) == 2
     assert str(target) in capsys.readouterr().err
 
 

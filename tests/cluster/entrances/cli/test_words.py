@@ -12,7 +12,7 @@ from cluster._entrances.cli.main import main
 from cluster._entrances.cli.output import reference, render_table, to_yaml
 from cluster._library.experiments.runs import replaying
 from cluster._library.objects.kinds import targets
-from cluster._library.objects.manifests import load, parse_text
+from cluster._library.objects.manifests import load, parse
 
 
 def shown(*words: str) -> list[tuple[str, str]]:
@@ -61,7 +61,7 @@ def test_generators_make_objects() -> None:
 )
 def test_broken_manifests_name_file_and_line(text: str, message: str) -> None:
     with pytest.raises(UsageError) as caught:
-        parse_text(text, "f.yaml")
+        parse(text, "f.yaml")
     assert message in str(caught.value)
     assert "f.yaml" in str(caught.value)
 
@@ -98,11 +98,11 @@ def test_the_command_that_replays_a_run() -> None:
         (["get", "podz"], 1, "there is no cluster 'dev' here"),
         (["get", "pods", "-o", "xml"], 2, "wide, yaml, json or name"),
         (["scale", "deploy", "x"], 2, "--replicas"),
-        (["get", "pods", "--name", "no-such"], 1, "there is no cluster 'no-such' here"),
-        (["get", "pods", "--name", "../x"], 2, "not a cluster's name"),
-        (["down", "--name", "no-such"], 1, "there is no cluster"),
-        (["run", "leader-paused", "--on", "no-such"], 2, "there is no cluster 'no-such' here"),
-        (["run", "leader-paused", "--keep", "x"], 2, "--keep-failures: is for a campaign"),
+        (["get", "pods", "--cluster", "no-such"], 1, "there is no cluster 'no-such' here"),
+        (["get", "pods", "--cluster", "../x"], 2, "not a cluster's name"),
+        (["down", "--cluster", "no-such"], 1, "there is no cluster"),
+        (["run", "leader-paused", "--cluster", "no-such"], 2, "there is no cluster 'no-such' here"),
+        (["run", "leader-paused", "--keep-failures", "x"], 2, "--keep-failures: is for a campaign"),
         (["run", "leader-paused", "--jobs", "2"], 2, "--jobs: is for a campaign"),
         (["run", "leader-paused", "-o", "yaml"], 2, "unknown output format 'yaml'"),
         (["up", "--store", "paxos"], 2, "unknown store engine 'paxos'"),

@@ -108,7 +108,7 @@ def test_the_page_learns_only_the_hints_that_were_given_until_the_round_is_over(
 @pytest.mark.parametrize(
     ("words", "error"),
     [
-        ("--name dev", "the gym has not made it"),
+        ("--cluster dev", "the gym has not made it"),
         ("--incident fire", "no incident fits 'fire'"),
         ("--calm soon", "--calm"),
         ("check", "there is no round"),

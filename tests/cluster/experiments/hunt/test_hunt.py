@@ -216,9 +216,9 @@ def test_a_finding_replays_from_its_seed_and_as_an_ordinary_file(capstan, tmp_pa
         ("hunt weak.yaml --out .", "is not empty"),
         ("hunt weak.yaml --out weak.yaml/found", "is no folder"),
         ("hunt weak.yaml --for soon", "--for"),
-        ("hunt weak.yaml --on dev", "dask://HOST:PORT"),
-        ("run weak.yaml --on dev", "needs a cluster of the run's own"),
-        ("scenario convert weak.yaml --to chaostoolkit", "scenario show FILE --seed N"),
+        ("hunt weak.yaml --dask dev", "dask://HOST:PORT"),
+        ("run weak.yaml --cluster dev", "needs a cluster of the run's own"),
+        ("scenario convert weak.yaml --to-format chaostoolkit", "scenario show FILE --seed N"),
     ],
 )
 def test_a_mistake_is_refused_before_anything_is_written(capstan, tmp_path, words, said):

@@ -76,24 +76,24 @@ def test_what_is_no_text(folder: Path, capsys: pytest.CaptureFixture[str]) -> No
 
 
 def test_convert_to_an_experiment_and_back(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["scenario", "convert", "good.yaml", "--to", "chaostoolkit", "-o", "x.json"]) == 0
+    assert main(["scenario", "convert", "good.yaml", "--to-format", "chaostoolkit", "--out", "x.json"]) == 0
     assert "the workload and the checks: written into the file" in capsys.readouterr().err
     assert json.loads((folder / "x.json").read_text())["method"][0]["name"] == "kill leader:store for 5s"
-    assert main(["scenario", "convert", "x.json", "--to", "capstan", "-o", "again.yaml"]) == 0
-    assert main(["scenario", "convert", "good.yaml", "--to", "capstan"]) == 0
+    assert main(["scenario", "convert", "x.json", "--to-format", "capstan", "--out", "again.yaml"]) == 0
+    assert main(["scenario", "convert", "good.yaml", "--to-format", "capstan"]) == 0
     assert capsys.readouterr().out == (folder / "again.yaml").read_text()
 
 
 def test_convert_refuses_what_it_would_lose_or_lists_it(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "story.yaml").write_text(GOOD.replace("checks", "- await: leader:store changed\nchecks"))
-    assert main(["scenario", "convert", "story.yaml", "--to", "chaostoolkit"]) == 2
+    assert main(["scenario", "convert", "story.yaml", "--to-format", "chaostoolkit"]) == 2
     assert capsys.readouterr().err.startswith("error: story.yaml:6: 'leader:store changed': an activity is a process")
-    assert main(["scenario", "convert", "story.yaml", "--to", "chaostoolkit", "--partly"]) == 0
+    assert main(["scenario", "convert", "story.yaml", "--to-format", "chaostoolkit", "--partly"]) == 0
     assert capsys.readouterr().err.startswith("left out: story.yaml:6: 'leader:store changed'")
 
 
 def test_where_it_cannot_be_written(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["scenario", "convert", "good.yaml", "--to", "capstan", "-o", "no/such/folder.yaml"]) == 2
+    assert main(["scenario", "convert", "good.yaml", "--to-format", "capstan", "--out", "no/such/folder.yaml"]) == 2
     assert (
         capsys.readouterr().err
         == "error: no/such/folder.yaml: No such file or directory; name a file that can be written\n"
