@@ -5,11 +5,11 @@ The bar is drawn only on a terminal; a pipe gets whole lines and nothing else.
 
 from collections.abc import Callable, Mapping
 
+from cluster._base.wording import counted
 from cluster._entrances.cli.printer import Printer
 from cluster._experiments.campaign.coverage import Coverage
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.campaign.statistics import CampaignStatistics
-from cluster._experiments.checkers.numbers import counted
 
 WIDTH = 30
 SHOWN = 20

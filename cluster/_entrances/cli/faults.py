@@ -18,10 +18,10 @@ from cluster._base.chance import new_random
 from cluster._base.errors import UsageError
 from cluster._base.name_ranges import FEW, expanded, listed, summary
 from cluster._base.units import format_duration, parse_duration, parse_share
+from cluster._base.wording import capitalized, counted
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
 from cluster._entrances.cli.traffic import warn_of_unreached
-from cluster._experiments.checkers.numbers import counted
 from cluster._experiments.checkers.volume_losses import describe_losses
 from cluster._experiments.execution.evidence import describe_changes, rule_links
 from cluster._experiments.execution.injector import read, undo
@@ -338,7 +338,7 @@ def _warn_of_abrupt_ends(
 
 def _power_option(name: str, field: str, choices: Sequence[str]) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
     spec = ACTIONS["poweroff"].fields[field]
-    text = f"{spec.doc[0].upper()}{spec.doc[1:]}."
+    text = f"{capitalized(spec.doc)}."
     return click.option(name, field, type=click.Choice(choices), default=spec.default, show_default=True, help=text)
 
 
@@ -574,7 +574,7 @@ def _tables(rules: Sequence[dict[str, Any]], now: float) -> str:
         elif r["type"] in NODE_RULES:
             machines.append([id, f"runtime {r['way']}" if "way" in r else "shutting down", _links(r), left])
         elif r["type"] in CONTAINER_RULES:
-            hit = f"{r['hit']} {_COUNTED.get(r['type'], 'container')}{'s' * (r['hit'] != 1)}"
+            hit = counted(r["hit"], _COUNTED.get(r["type"], "container"))
             pod, names = _links(r).removeprefix(POD), ",".join(r["kinds"]) or "all"
             containers.append([id, _container_fault(r), pod, names, left, hit, str(r["passed"])])
         elif r["type"] == DiskFault.TYPE and any(each["type"] in CONTAINER_RULES for each in parts):
