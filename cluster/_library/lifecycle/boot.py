@@ -409,7 +409,7 @@ def launch_supervisor(spec: ClusterSpec, where: Path, log_level: str) -> ProcWor
     return world
 
 
-async def attach(world: ProcWorld, where: Path, spec: ClusterSpec) -> None:
+async def attach(world: RemoteWorld, where: Path, spec: ClusterSpec) -> None:
     """Makes the cluster in `where` a member of a hub's world, with the addresses that it would have alone."""
     await world.call("attach", folder=str(where), config=asdict(proc_config(spec)))
 
