@@ -18,7 +18,7 @@ from bench.store_load import runner
 from bench.store_workload import VALUE, key
 from cluster._base.errors import StatusError
 from cluster._base.quantiles import percentile
-from cluster._base.state_folder import STATE
+from cluster._base.state_search import STATE
 from cluster._world.proc.layout import Layout
 
 MINUTES = 60.0

@@ -25,7 +25,8 @@ from bench.store_workload import KINDS
 from cluster._base.config import REPAIRED_RAFTOS
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.libraries import install_command
-from cluster._base.state_folder import BENCH_STORE, STATE, make_output_folder
+from cluster._base.state_folder import BENCH_STORE, make_output_folder
+from cluster._base.state_search import STATE
 from store.engines import published
 
 CLIENTS = (1, 16, 64, 256)

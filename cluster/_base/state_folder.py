@@ -17,8 +17,7 @@ from pathlib import Path
 from cluster._base.durable import make_folder, refuse_remaking, sync_folder
 from cluster._base.errors import UsageError
 from cluster._base.listing import entries
-from cluster._base.state_search import IMAGES as IMAGES
-from cluster._base.state_search import STATE as STATE
+from cluster._base.state_search import IMAGES, STATE
 
 RUNS, CAP, FAILURES, BENCH_STORE = "runs", "cap", "failures.html", "bench-store"
 """The entries of `.capstan` besides the images and the folders of clusters."""

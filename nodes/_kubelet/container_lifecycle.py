@@ -13,9 +13,10 @@ from cluster._containers.simulated.variables import VARIABLES
 from cluster._kubernetes.api import meta, quantity
 from cluster._kubernetes.api.placeholders import GUESS_ID, PLACEHOLDER_ID
 from cluster._kubernetes.api.pod_limits import limits_of
+from cluster._kubernetes.api.variables import expand
 from nodes._kubelet import env_file
 from nodes._kubelet.context import KubeletContext
-from nodes._kubelet.environment import MissingReference, env_files, environment, expand, references, token_requests
+from nodes._kubelet.environment import MissingReference, env_files, environment, references, token_requests
 from nodes._kubelet.eviction.qos import oom_score_adj
 from nodes._kubelet.isolation import isolation_of
 from nodes._kubelet.observed_state import ContainerFacts, Object, PodFacts, key_of

@@ -13,7 +13,7 @@ from math import ceil
 from typing import Any
 
 from cluster._kubernetes.api import meta, quantity
-from cluster._kubernetes.api.variables import expand as expand
+from cluster._kubernetes.api.variables import expand
 from nodes._kubelet.env_file import read_variable
 from nodes._kubelet.observed_state import Object
 

@@ -11,11 +11,10 @@ from typing import Any
 from cluster._kubernetes.api import meta, quantity, views
 from cluster._kubernetes.api.core.volume_validation import sources
 from cluster._kubernetes.api.core.volume_views import PROVISIONED_BY, attachable_name, claims_of, reachable_from
-from cluster._kubernetes.api.variables import names_in
+from cluster._kubernetes.api.variables import expand, names_in
 from nodes._kubelet.environment import (
     EnvironmentSources,
     MissingReference,
-    expand,
     field_value,
     read_source,
     referred_name,

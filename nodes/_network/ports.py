@@ -1,5 +1,5 @@
 """The ports that this machine lets the programs of a node bind."""
 
-from cluster._world.proc.network.ports import USUAL_LIMIT, local_port, unprivileged_start
+from cluster._world.proc.network.ports import local_port
 
-__all__ = ["USUAL_LIMIT", "local_port", "unprivileged_start"]
+__all__ = ["local_port"]

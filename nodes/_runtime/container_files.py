@@ -18,9 +18,9 @@ from cluster._world.proc.volumes.mounted import MountedVolume
 from cluster._world.wire import WireError, pack, unpack
 from nodes._runtime.interface import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume
 from nodes._runtime.kept import Kept
-from nodes._runtime.volume_folders import CLAIMS, UNSYNCED, VOLUMES, VolumeFolders, path_inside, replace_link
+from nodes._runtime.volume_folders import UNSYNCED, VOLUMES, VolumeFolders, path_inside, replace_link
 
-__all__ = ["CLAIMS", "VOLUMES", "ContainerFiles", "path_inside"]
+__all__ = ["ContainerFiles"]
 
 SPEC = "spec"
 

@@ -19,6 +19,7 @@ from cluster._base.address_plan import AddressPlan, is_private
 from cluster._base.addresses import MACHINE_NAME
 from cluster._base.state_folder import make_subfolder
 from cluster._containers.images.catalogue import CATALOGUE, PATH
+from cluster._containers.images.entry_point import short_name
 from cluster._containers.images.registry import StoredImage
 from cluster._kubernetes.api.core.sysctls import is_of_ipc, is_of_network
 from cluster._world.proc.layout import NETNS_SOCKET
@@ -44,7 +45,6 @@ from nodes._runtime.images import ImageProgram, built_program, id_of_running, pr
 from nodes._runtime.interface import Container, ContainerKey, ContainerSpec, Isolation, Mount, RuntimeFailure
 from nodes._runtime.kept import Kept
 from nodes._runtime.network_probes import SocketPipe
-from nodes._runtime.stages import short_name
 
 KEEPER = "nodes._runtime.programs.shim:_keep"
 PAUSE = "nodes._runtime.programs.shim:_pause"

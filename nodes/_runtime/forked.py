@@ -20,7 +20,7 @@ from weakref import WeakValueDictionary
 
 from cluster._base.cluster_names import cluster_of, in_world, split
 from cluster._containers.images.catalogue import PATH
-from cluster._containers.images.entry_point import is_absent
+from cluster._containers.images.entry_point import is_absent, short_name
 from cluster._containers.images.registry import StoredImage
 from cluster._world.container_rules import KEPT_DOWN
 from cluster._world.proc.layout import NETWORK_SOCKET
@@ -65,7 +65,6 @@ from nodes._runtime.machine_files import MachineFiles, machine_files
 from nodes._runtime.network_probes import SocketPipe, probe
 from nodes._runtime.runtime_client import RuntimeClient
 from nodes._runtime.session import ProcessSession
-from nodes._runtime.stages import short_name
 from nodes._runtime.tools import install_tools
 from nodes._runtime.volume_folders import size_of
 

@@ -23,7 +23,7 @@ from cluster._world.proc.sandbox.spec import SYSTEM, Confinement
 from cluster._world.proc.supervisor.container_protocol import StartRequest
 from cluster._world.proc.supervisor.strays import MARK
 from nodes._runtime import accounting
-from nodes._runtime.container_files import is_read_only, path_inside
+from nodes._runtime.container_files import is_read_only
 from nodes._runtime.exit_messages import confinement_hint, failure_hint
 from nodes._runtime.forked import RESOLVER, ForkedRuntime, Plan, console_words
 from nodes._runtime.image_pull import unpack
@@ -31,6 +31,7 @@ from nodes._runtime.images import ImageProgram, built_program, id_of_running, pr
 from nodes._runtime.interface import Container, ContainerKey, ContainerSpec, Mount, RuntimeFailure
 from nodes._runtime.kept import HEADROOM, Kept
 from nodes._runtime.mount_guard import refuse_machine_paths, with_own_tmp
+from nodes._runtime.volume_folders import path_inside
 
 SHIM = "nodes._runtime.programs.shim:main"
 """The first process of a container with input."""

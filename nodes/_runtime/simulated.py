@@ -15,6 +15,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal
 
 from cluster._base.errors import UsageError
+from cluster._containers.images.entry_point import short_name
 from cluster._containers.simulated.footprint import DISK, MEMORY, Use, stated_uses
 from cluster._kubernetes.api.placeholders import GUESS_ID
 from cluster._world.cpu.machine import cpu_of
@@ -54,7 +55,6 @@ from nodes._runtime.stages import (
     find_behaviour,
     log_lines,
     serving,
-    short_name,
     stated_row,
 )
 

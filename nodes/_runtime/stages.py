@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from cluster._base.config import parse
-from cluster._containers.images.entry_point import short_name as short_name
+from cluster._containers.images.entry_point import short_name
 
 if TYPE_CHECKING:
     from cluster._containers.simulated.model import Model

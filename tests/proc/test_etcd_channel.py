@@ -5,11 +5,12 @@ from collections.abc import Awaitable, Callable
 
 import pytest
 
+from cluster._base.http2 import header_block
 from store.engines.etcd import channel as channels
 from store.engines.etcd.channel import Channel, dial
 from store.engines.etcd.endpoints import Endpoint
 from store.engines.etcd.errors import DEADLINE, INTERNAL, UNAVAILABLE, RpcError
-from store.engines.etcd.http2 import DATA, GOAWAY, HEADERS, PING, PREFACE, RST_STREAM, SETTINGS, header_block
+from store.engines.etcd.http2 import DATA, GOAWAY, HEADERS, PING, PREFACE, RST_STREAM, SETTINGS
 from tests.proc.harness import PATIENCE
 from tests.store.engines.test_etcd_http2 import answer, frame, setting
 

@@ -13,7 +13,8 @@ from cluster._experiments.history.record import NEVER, Failure, Operation
 from cluster._experiments.history.run import Run
 from cluster._experiments.report import failover_clocks
 from cluster._experiments.report.compare import compare
-from cluster._experiments.report.page import Limits, render_report
+from cluster._experiments.report.counterexample import Limits
+from cluster._experiments.report.page import render_report
 from cluster._experiments.why.explainer import Explainer
 from cluster._experiments.why.loading import evidence_of_run
 from cluster._world.journal import JOURNAL_SPOOLING, Record

@@ -13,7 +13,8 @@ import yaml
 
 import capstan
 from cluster._entrances.cli.main import main
-from cluster._library.experiments.sweeps import NOT_RUN, SweepDriver
+from cluster._library.experiments.sweep_rows import NOT_RUN
+from cluster._library.experiments.sweeps import SweepDriver
 from tests.lanes import ROOT
 
 pytestmark = pytest.mark.proc

@@ -7,7 +7,8 @@ import pytest
 
 from cluster._base.config import PROFILES, ClusterSpec
 from cluster._base.errors import StatusError
-from cluster._experiments.execution.cap.experiment import CapSetup, run_cap
+from cluster._experiments.execution.cap.clients import CapSetup
+from cluster._experiments.execution.cap.experiment import run_cap
 from cluster._experiments.execution.cluster_hosts import connect_client, start_cluster_hosts, wait_nodes_ready
 from cluster._kubernetes.api.meta import labels_of
 from cluster._kubernetes.api.views import pod_ready

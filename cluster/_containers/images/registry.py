@@ -31,7 +31,8 @@ from cluster._base.durable import make_folder, replace_file, sync_folder
 from cluster._base.errors import UsageError
 from cluster._base.formats import check_format, version_in
 from cluster._base.listing import matching
-from cluster._base.state_folder import IMAGES, make_private_folder, refuse_foreign
+from cluster._base.state_folder import make_private_folder, refuse_foreign
+from cluster._base.state_search import IMAGES
 from cluster._base.trees import sync_trees
 from cluster._containers.images.layer_store import LayerStore
 from cluster._containers.images.leftovers import abandoned_stagings, working_in

@@ -17,8 +17,7 @@ from cluster._base.formats import FIELD, check_format
 from cluster._base.inputs import Inputs
 from cluster._base.program import program
 from cluster._course.labs import sealed
-from cluster._course.labs.mappings import build as build
-from cluster._course.labs.mappings import parse_mapping as parse_mapping
+from cluster._course.labs.mappings import build, parse_mapping
 from cluster._course.labs.rubrics import POINTS, RUBRICS
 from cluster._course.labs.scenarios import fields as scenario_fields
 from cluster._course.labs.scenarios import handed_out

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from cluster._base.documents import reader
 from cluster._base.errors import UsageError
-from cluster._course.labs.definition import build
+from cluster._course.labs.mappings import build
 from cluster._course.labs.mutants import Mutant
 
 FILE = "harmless.yaml"

@@ -6,8 +6,9 @@ from cluster._course.labs.simulation import Simulation
 from cluster._course.labs.trace import Trace
 from cluster._course.labs.trials.registry import RULES
 from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
+from cluster._experiments.history.fault_record import Proof
 from cluster._experiments.history.fault_table import NATURES, UNKNOWN
-from cluster._experiments.history.run import InjectedFault, Meta, Proof, Run
+from cluster._experiments.history.run import InjectedFault, Meta, Run
 from cluster._experiments.report.page import render_report
 from cluster._world.journal import DROP
 

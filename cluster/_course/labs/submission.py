@@ -12,10 +12,11 @@ from typing import Any
 from cluster._base.errors import UsageError
 from cluster._base.formats import FIELD, check_format
 from cluster._course.labs import grading
-from cluster._course.labs.definition import COURSE, Lab, is_source, parse_mapping, require_small, source_text
+from cluster._course.labs.definition import COURSE, Lab, is_source, require_small, source_text
 from cluster._course.labs.handins.exports import HandIn, one_hand_in
 from cluster._course.labs.handins.parameters import best_fit, in_constants
 from cluster._course.labs.handins.tree import File, Name, Tree, is_archive
+from cluster._course.labs.mappings import parse_mapping
 from cluster._course.labs.ours import imported, with_ours
 from cluster._course.labs.process.client import SolutionProcess, one_line
 from cluster._course.labs.process.signals import ATTEMPTS, KilledError

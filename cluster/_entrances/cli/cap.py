@@ -19,18 +19,19 @@ from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.overwriting import begins_with, require_new, require_room
 from cluster._base.program import program
-from cluster._base.state_folder import CAP, STATE, make_output_folder
+from cluster._base.state_folder import CAP, make_output_folder
+from cluster._base.state_search import STATE
 from cluster._base.wording import counted
 from cluster._entrances.cli import cap_files
 from cluster._entrances.cli import output as out
 from cluster._experiments.campaign.seeds import parse as parse_seeds
-from cluster._experiments.execution.cap.clients import PAUSE, spec_of, start_store
-from cluster._experiments.execution.cap.experiment import AVAILABLE_ENGINES, UNJUDGED_ENGINES, CapSetup, run_cap
+from cluster._experiments.execution.cap.clients import PAUSE, CapSetup, spec_of, start_store
+from cluster._experiments.execution.cap.experiment import run_cap
 from cluster._experiments.execution.cap.pacelc import LatencyRun, run_latency
 from cluster._experiments.history.record import to_text
 from cluster._experiments.report.cap.latency import latencies
 from cluster._experiments.report.cap.page import CapPage, render_page
-from cluster._experiments.report.cap.report import CapReport
+from cluster._experiments.report.cap.report import AVAILABLE_ENGINES, UNJUDGED_ENGINES, CapReport
 from cluster._experiments.report.cap.text import (
     consistency,
     describe_latency_source,

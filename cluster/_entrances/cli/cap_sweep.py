@@ -13,7 +13,8 @@ from cluster._experiments.report.cap.measures import as_sweep_run
 from cluster._experiments.report.cap.report import CapReport
 from cluster._experiments.report.sweep.data import Axis, SweepData, SweepRun
 from cluster._library.experiments.sweep_results import PAGE, PLOT, result_files
-from cluster._library.experiments.sweeps import NOT_RUN, check_size
+from cluster._library.experiments.sweep_rows import NOT_RUN
+from cluster._library.experiments.sweeps import check_size
 
 TITLE = "CAP: one of three members is cut off"
 _is_plot = begins_with(rf"<svg [^>]*>\s*<title>{TITLE}")

@@ -72,7 +72,7 @@ async def renew_command(names: tuple[str, ...], days: int, cluster: str) -> int:
     """Renew all certificates, or those named, and write a new kubeconfig. Apiservers use theirs after a restart.
 
     An authority that is lost is made anew, and all certificates with it."""
-    from cluster._kubernetes.pki.certificate_store import CA
+    from cluster._kubernetes.pki.names import CA
 
     where, store = _certificates(cluster)
     refuse_simulated(where, "keeps the certificates that it has started with")

@@ -11,8 +11,8 @@ import click
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
-from cluster._base.state_folder import IMAGES, RUNS, STATE, guard
-from cluster._base.state_search import find_images
+from cluster._base.state_folder import RUNS, guard
+from cluster._base.state_search import IMAGES, STATE, find_images
 from cluster._base.units import parse_duration
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.check import WORDS, describe

@@ -10,7 +10,8 @@ import click
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.overwriting import require_room
-from cluster._base.state_folder import FAILURES, STATE, make_output_folder
+from cluster._base.state_folder import FAILURES, make_output_folder
+from cluster._base.state_search import STATE
 from cluster._base.units import parse_duration
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.process_pool import process_pool

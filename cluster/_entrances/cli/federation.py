@@ -22,7 +22,7 @@ from cluster._library.connection.cluster_folder import folder, own_folder
 from cluster._library.federation import processes, request
 from cluster._library.lifecycle.certificates import KUBECONFIG
 from cluster._library.spec import timer_options
-from cluster._world.proc.text_log import LEVELS
+from cluster._world.proc.log_levels import LEVELS
 
 if TYPE_CHECKING:
     from cluster._entrances.python.federation_handle import AsyncFederation

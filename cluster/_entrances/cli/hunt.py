@@ -11,7 +11,8 @@ import click
 
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
-from cluster._base.state_folder import RUNS, STATE
+from cluster._base.state_folder import RUNS
+from cluster._base.state_search import STATE
 from cluster._base.units import parse_duration
 from cluster._entrances.cli import hunt_progress, hunt_real, hunt_survival
 from cluster._entrances.cli import output as out

@@ -12,7 +12,8 @@ import yaml
 from cluster._base.errors import UsageError
 from cluster._base.overwriting import require_whole_folder
 from cluster._base.program import command_line
-from cluster._base.state_folder import RUNS, STATE
+from cluster._base.state_folder import RUNS
+from cluster._base.state_search import STATE
 from cluster._base.units import format_duration, parse_duration
 from cluster._base.wording import counted
 from cluster._entrances.cli.campaign import processes

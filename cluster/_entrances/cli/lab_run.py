@@ -22,7 +22,8 @@ from click.core import ParameterSource
 from cluster._base.documents.reader import read_text
 from cluster._base.errors import UsageError
 from cluster._base.program import command_line
-from cluster._base.state_folder import RUNS, STATE
+from cluster._base.state_folder import RUNS
+from cluster._base.state_search import STATE
 from cluster._base.wording import counted
 from cluster._course.maelstrom import options
 from cluster._course.maelstrom.challenges import CHALLENGES

@@ -23,8 +23,7 @@ from cluster._base.errors import StatusError, UsageError
 from cluster._base.printable import printable
 from cluster._base.program import cluster_command, named_cluster, program, split_folder, typed_name
 from cluster._base.state_search import find_cluster
-from cluster._entrances.cli.command_table import COMMANDS as COMMANDS
-from cluster._entrances.cli.command_table import FIRST_HELP
+from cluster._entrances.cli.command_table import COMMANDS, FIRST_HELP
 from cluster._entrances.cli.exit_status import INTERRUPTED
 from cluster._entrances.cli.help import print_version, write_commands, write_examples
 from cluster._entrances.cli.terminal import filtering

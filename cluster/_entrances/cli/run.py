@@ -26,7 +26,8 @@ import click
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
 from cluster._base.program import command_line
-from cluster._base.state_folder import RUNS, STATE
+from cluster._base.state_folder import RUNS
+from cluster._base.state_search import STATE
 from cluster._base.units import parse_share
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.exit_status import INTERRUPTED

@@ -12,7 +12,8 @@ import click
 
 from cluster._base.errors import UsageError
 from cluster._base.printable import printable
-from cluster._base.state_folder import RUNS, STATE
+from cluster._base.state_folder import RUNS
+from cluster._base.state_search import STATE
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.campaign import processes
 from cluster._entrances.cli.campaign_progress import SHOWN
@@ -29,7 +30,8 @@ from cluster._experiments.scenario.yaml_source import YamlPart
 from cluster._library.experiments import runs, sweep_file
 from cluster._library.experiments.run_folders import new_folder
 from cluster._library.experiments.sweep_folder import ROWS
-from cluster._library.experiments.sweeps import SweepDriver, SweepOptions, write_results
+from cluster._library.experiments.sweep_results import write_results
+from cluster._library.experiments.sweeps import SweepDriver, SweepOptions
 from cluster._library.notices import notice
 
 _NOT_OF_SWEEPS = {"control": "--control", "shrink": "--shrink", "keep": "--keep-failures", "details": "--details"}

@@ -19,7 +19,8 @@ import click
 
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import program
-from cluster._base.state_folder import STATE, guard
+from cluster._base.state_folder import guard
+from cluster._base.state_search import STATE
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.tour_parts import shop, stages
 from cluster._entrances.cli.tour_parts.report import TourReport

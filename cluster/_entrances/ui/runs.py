@@ -21,7 +21,8 @@ from typing import Any
 from cluster._base.durable import replace_file
 from cluster._base.errors import StatusError, UsageError
 from cluster._base.program import TYPED_VARIABLE, command_line, program
-from cluster._base.state_folder import RUNS, STATE
+from cluster._base.state_folder import RUNS
+from cluster._base.state_search import STATE
 from cluster._entrances.ui import verifying
 from cluster._entrances.ui.branch import branch, same_until
 from cluster._entrances.ui.clicks import read_click

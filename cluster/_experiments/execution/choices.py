@@ -9,7 +9,8 @@ from cluster._experiments.execution.chosen_requests import ChosenRequests
 from cluster._experiments.execution.evidence import proof_of
 from cluster._experiments.execution.run_log import RunLog
 from cluster._experiments.history.effects import Direction
-from cluster._experiments.history.run import InjectedFault, LinkCount
+from cluster._experiments.history.fault_record import LinkCount
+from cluster._experiments.history.run import InjectedFault
 from cluster._experiments.scenario.model import Scenario
 from cluster._world import choices
 from cluster._world.choices import Choice, Moment

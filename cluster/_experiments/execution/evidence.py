@@ -21,7 +21,8 @@ from cluster._experiments.execution.nemesis.action import ActionResult
 from cluster._experiments.execution.run_log import with_broken_disks
 from cluster._experiments.history.absences import ENDS, with_absences
 from cluster._experiments.history.effects import ON_DISKS, Direction
-from cluster._experiments.history.run import InjectedFault, LinkCount, Proof, TimelineEvent
+from cluster._experiments.history.fault_record import LinkCount, Proof
+from cluster._experiments.history.run import InjectedFault, TimelineEvent
 from cluster._world.container_rules import SYNC_WAYS, why_out_of_reach
 from cluster._world.faults import POD
 from cluster._world.journal import DELIVER, DROP, JOURNAL_SPOOLING, Record

@@ -19,7 +19,6 @@ from cluster._experiments.execution.cluster_setup import RESHAPING_ACTIONS, chec
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.evidence import link_of, rule_links
 from cluster._experiments.execution.fault_notes import note_fault
-from cluster._experiments.execution.named_faults import UNDO_TIMEOUT as UNDO_TIMEOUT
 from cluster._experiments.execution.named_faults import NamedFaults
 from cluster._experiments.execution.named_faults import undo as undo
 from cluster._experiments.execution.nemesis import calls
@@ -29,7 +28,7 @@ from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
 from cluster._experiments.execution.nemesis.workers import with_containers
 from cluster._experiments.execution.observer import Observer
 from cluster._experiments.execution.targets import TargetResolver
-from cluster._experiments.history.run import LinkCount
+from cluster._experiments.history.fault_record import LinkCount
 from cluster._experiments.scenario import reader
 from cluster._experiments.scenario.actions import ACTIONS
 from cluster._experiments.scenario.crash_states import tries_states

@@ -48,7 +48,7 @@ from cluster._experiments.history.absences import with_absences
 from cluster._experiments.history.bodies import Body
 from cluster._experiments.history.crash_states import BUNDLES
 from cluster._experiments.history.effects import Absence
-from cluster._experiments.history.fault_record import ClientPlace
+from cluster._experiments.history.fault_record import ClientPlace, Eviction, LinkCount
 from cluster._experiments.history.old_failures import failure_from_words
 from cluster._experiments.history.own_hosts import printed_lines
 from cluster._experiments.history.record import NEVER, OF_RUNS, Operation, freeze, read_failure, read_turns
@@ -57,10 +57,8 @@ from cluster._experiments.history.run import (
     AskedCondition,
     Contact,
     ContainerLog,
-    Eviction,
     Gap,
     InjectedFault,
-    LinkCount,
     MemberRecord,
     Meta,
     ObjectEvent,

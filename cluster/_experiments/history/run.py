@@ -16,9 +16,6 @@ from cluster._base.spool import Spooling
 from cluster._experiments.history.bodies import Body
 from cluster._experiments.history.effects import Effect, EffectKind, Manner
 from cluster._experiments.history.fault_record import ClientPlace, FaultRecord
-from cluster._experiments.history.fault_record import Eviction as Eviction
-from cluster._experiments.history.fault_record import LinkCount as LinkCount
-from cluster._experiments.history.fault_record import Proof as Proof
 from cluster._experiments.history.fault_table import NATURES, UNKNOWN, Nature
 from cluster._experiments.history.intervals import RequestInterval
 from cluster._experiments.history.record import Operation

@@ -48,7 +48,7 @@ from cluster._experiments.report.overview import overview_of
 from cluster._experiments.report.state_frames import state_frames
 from cluster._experiments.report.verdict import could_not_start, exposure, outcome_word, reason, runtime_text
 
-__all__ = ["Limits", "render_report"]
+__all__ = ["render_report"]
 
 SECTIONS = (
     ("verdict", "Verdict"),

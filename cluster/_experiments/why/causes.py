@@ -8,7 +8,7 @@ from itertools import islice
 
 from cluster._base.cluster_names import split
 from cluster._base.config import REPAIRED_RAFTOS
-from cluster._base.node_hosts import STATIC_PODS, host_on
+from cluster._base.node_hosts import STATIC_PODS, host_on, kubelet_of
 from cluster._experiments.why.answer import YOU, YOUR_MACHINE, Message, Step
 from cluster._experiments.why.chain import Link, derived, fault_link
 from cluster._experiments.why.change_index import Write, kind_of, name_of
@@ -17,7 +17,7 @@ from cluster._experiments.why.evidence import Fault
 from cluster._experiments.why.indexes import Indexes
 from cluster._experiments.why.obstacles import BRIEF, LEADERS_MESSAGES, Hits, Obstacle, Span, instant
 from cluster._experiments.why.own_messages import order_of
-from cluster._experiments.why.processes import Downtime, component_of, kubelet_of
+from cluster._experiments.why.processes import Downtime, component_of
 from cluster._experiments.why.words import busy_machine_text, change_text, hit_text, is_alarm, standstill_text, title
 from cluster._world.cpu.shortage import SHORT
 from cluster._world.decisions.failed_requests import FAILING

@@ -2,10 +2,11 @@
 
 from collections.abc import Mapping, Sequence
 
+from cluster._base.node_hosts import kubelet_of
 from cluster._experiments.why.change_index import kind_of, name_of
 from cluster._experiments.why.evidence import Fault
 from cluster._experiments.why.indexes import Indexes
-from cluster._experiments.why.processes import component_of, kubelet_of
+from cluster._experiments.why.processes import component_of
 from cluster._world.faults import POD
 
 _CONTROL_PLANE = ("store", "apiserver", "controller-manager", "scheduler")

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import takewhile
 
-from cluster._base.node_hosts import CONTROL_PLANE_ROLE
+from cluster._base.node_hosts import CONTROL_PLANE_ROLE, kubelet_of
 from cluster._base.wording import counted, listed
 from cluster._experiments.why.answer import Step
 from cluster._experiments.why.causes import MAX_ALIKE, Causes
@@ -19,7 +19,6 @@ from cluster._experiments.why.change_index import ObjectHistory, Write, kind_of,
 from cluster._experiments.why.host_states import awaiting_role
 from cluster._experiments.why.ledger import LOSSES
 from cluster._experiments.why.obstacles import BRIEF, Span, instant
-from cluster._experiments.why.processes import kubelet_of
 from cluster._experiments.why.words import title
 from cluster._world.cpu.shortage import SHORT
 from cluster._world.decisions.values import Aspect, Saw

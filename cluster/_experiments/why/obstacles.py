@@ -15,10 +15,11 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from cluster._base.cluster_names import split
+from cluster._base.node_hosts import kubelet_of
 from cluster._experiments.history.effects import ON_LINKS, Effect
 from cluster._experiments.why.decision_index import STORE, TAKEOVERS, DecisionIndex, Noted
 from cluster._experiments.why.evidence import Fault
-from cluster._experiments.why.processes import Downtime, Processes, component_of, kubelet_of
+from cluster._experiments.why.processes import Downtime, Processes, component_of
 from cluster._world.decisions.failed_requests import FAILING
 from cluster._world.decisions.overload import ALARM_RAISED, CAPACITY, QUOTA
 from cluster._world.decisions.values import Silence

@@ -6,7 +6,6 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from operator import attrgetter
 
-from cluster._base.node_hosts import kubelet_of as kubelet_of
 from cluster._experiments.history.effects import ON_LINKS, Effect, EffectKind
 from cluster._experiments.why.evidence import Evidence, Fault
 from cluster._world.journal import Record

@@ -15,13 +15,13 @@ from dataclasses import replace
 from itertools import pairwise
 from operator import attrgetter
 
+from cluster._base.node_hosts import kubelet_of
 from cluster._experiments.history.restores import Restore, Restores
 from cluster._experiments.why.answer import Step
 from cluster._experiments.why.causes import Causes
 from cluster._experiments.why.chain import Link, State, derived, fault_link
 from cluster._experiments.why.change_index import Write, kind_of
 from cluster._experiments.why.evidence import Evidence
-from cluster._experiments.why.processes import kubelet_of
 from cluster._experiments.why.words import title
 from cluster._world.decisions.values import CHANGE, Aspect, Saw
 from cluster._world.journal import Record

@@ -11,9 +11,10 @@ from typing import Any
 from cluster._base.cluster_names import HUB, cluster_of, in_world, seen_from
 from cluster._base.node_hosts import node_of_host
 from cluster._experiments.history.absences import with_absences
+from cluster._experiments.history.fault_record import Eviction
 from cluster._experiments.history.members import renamed_fault, renamed_record
 from cluster._experiments.history.restores import Restores
-from cluster._experiments.history.run import Eviction, InjectedFault
+from cluster._experiments.history.run import InjectedFault
 from cluster._experiments.why.evidence import Evidence
 from cluster._experiments.why.loading import faults_of, notes_of
 from cluster._experiments.why.processes import component_of

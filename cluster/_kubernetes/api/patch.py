@@ -5,16 +5,14 @@ from typing import Any, Literal
 from cluster._base.errors import StatusError
 from cluster._kubernetes.api.conversion import struct_of
 from cluster._kubernetes.api.json_patch import (
-    MAX_COPY_BYTES,
     MAX_DEPTH,
-    MAX_OPERATIONS,
     FailedPatchTest,
     apply_operations,
 )
 from cluster._kubernetes.api.meta import Object, deep_copy
 from cluster._kubernetes.api.strategic_merge import merge_map
 
-__all__ = ["MAX_COPY_BYTES", "MAX_DEPTH", "MAX_OPERATIONS", "FailedPatchTest", "PatchType", "apply", "merge"]
+__all__ = ["MAX_DEPTH", "FailedPatchTest", "PatchType", "apply", "merge"]
 
 PatchType = Literal["json", "merge", "strategic"]
 

@@ -5,13 +5,11 @@ They are those of `kubectl get`, except that a pod's STATUS shows a placeholder.
 
 from collections.abc import Sequence
 
-from cluster._kubernetes.api.core.printers import pod_status
 from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.placeholders import marked_status
-from cluster._kubernetes.api.printers import human_duration
 
-__all__ = ["human_duration", "pod_status", "table"]
+__all__ = ["table"]
 
 
 def table(

@@ -15,7 +15,6 @@ from cluster._kubernetes.api.field_errors import (
     MAX_REPORTED,
     ROOT,
     UNDECODABLE,
-    UNKNOWN_FIELD,
     Errors,
     FieldError,
     Path,
@@ -25,7 +24,7 @@ from cluster._kubernetes.api.kinds import KINDS, Kind
 from cluster._kubernetes.api.meta import Object, deleting, finalizers_of, name_of, owners_of
 from cluster._kubernetes.api.schema import REGISTRY, RULE_FAILURES, as_decoded
 
-__all__ = ["UNKNOWN_FIELD", "FieldError", "invalid_error", "validate"]
+__all__ = ["invalid_error", "validate"]
 
 _STANDARD_FINALIZERS = ("kubernetes", "orphan", "foregroundDeletion")
 _FREE_FINALIZERS = ("admissionregistration", "apiextensions", "apiregistration", "coordination", "node")

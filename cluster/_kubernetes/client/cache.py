@@ -301,4 +301,4 @@ class Cache:
             self._owned.setdefault(owner["uid"], {})[place] = new  # type: ignore[assignment]
 
 
-__all__ = ["Cache", "Callback", "IndexFunc", "Object", "Scope", "is_removed"]
+__all__ = ["Cache", "Callback", "IndexFunc", "Scope", "is_removed"]

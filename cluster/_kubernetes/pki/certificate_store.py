@@ -32,8 +32,7 @@ from cluster._kubernetes.pki.ca import (
     issue_certificate,
     parse_certificate,
 )
-from cluster._kubernetes.pki.names import CA as CA
-from cluster._kubernetes.pki.names import FRONT_PROXY_CA, FRONT_PROXY_CLIENT
+from cluster._kubernetes.pki.names import CA, FRONT_PROXY_CA, FRONT_PROXY_CLIENT
 from cluster._kubernetes.pki.token_keys import new_signing_key
 
 SERVICE_ACCOUNT_KEY, TOKENS_FILE = "sa", "tokens.csv"

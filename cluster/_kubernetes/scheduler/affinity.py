@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster._kubernetes.scheduler.domain_counts import Query, TermCounts
-from cluster._kubernetes.scheduler.filters import EXISTING_ANTI_AFFINITY, FITS, POD_ANTI_AFFINITY, SPREAD, Reasons
+from cluster._kubernetes.scheduler.filters import EXISTING_ANTI_AFFINITY, FITS, POD_ANTI_AFFINITY, Reasons
 from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
 from cluster._kubernetes.scheduler.snapshot import Snapshot
 from cluster._kubernetes.scheduler.spreading import SPREAD_LABEL, Spread, required_spreads
@@ -139,12 +139,9 @@ def preferred_affinity(pod: PodInfo, nodes: Sequence[NodeInfo], snapshot: Snapsh
 __all__ = [
     "AFFINITY",
     "ANTI_AFFINITY",
-    "SPREAD",
     "SPREAD_LABEL",
     "Constraints",
     "Domain",
-    "Spread",
-    "Term",
     "constraints",
     "matches",
     "preferred_affinity",

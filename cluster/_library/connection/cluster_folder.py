@@ -12,8 +12,7 @@ from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.listing import matching
 from cluster._base.program import cluster_command
-from cluster._base.state_folder import STATE
-from cluster._base.state_search import find_cluster, visible_clusters
+from cluster._base.state_search import STATE, find_cluster, visible_clusters
 from cluster._world.proc.layout import Layout
 
 SPEC, SPEC_COPY = "cluster.json", "cluster.json.copy"

@@ -10,8 +10,8 @@ from cluster._base.config import ClusterSpec
 from cluster._base.errors import UsageError
 from cluster._base.listing import matching
 from cluster._base.wording import first_few
-from cluster._kubernetes.pki.certificate_store import CA, ENCRYPTION_FILE, SERVICE_ACCOUNT_KEY, CertificateStore
-from cluster._kubernetes.pki.names import FRONT_PROXY_CLIENT, KUBELET_CLIENT
+from cluster._kubernetes.pki.certificate_store import ENCRYPTION_FILE, SERVICE_ACCOUNT_KEY, CertificateStore
+from cluster._kubernetes.pki.names import CA, FRONT_PROXY_CLIENT, KUBELET_CLIENT
 from cluster._kubernetes.pki.token_keys import TokenKeys
 from cluster._library.connection.cluster_folder import suggest
 from cluster._library.doctor.finding import Finding

@@ -4,7 +4,8 @@ from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 
-from cluster._base.state_folder import IMAGES, RUNS, STATE, guard, is_open_to_git, open_folders, refuse_foreign
+from cluster._base.state_folder import RUNS, guard, is_open_to_git, open_folders, refuse_foreign
+from cluster._base.state_search import IMAGES, STATE
 from cluster._base.wording import first_few
 from cluster._containers.images.damage import AGAIN, damaged_images
 from cluster._containers.images.leftovers import leftovers

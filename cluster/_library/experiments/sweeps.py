@@ -37,9 +37,7 @@ from cluster._experiments.scenario.yaml_source import YamlPart
 from cluster._library.experiments import runs, sweep_file, sweep_folder
 from cluster._library.experiments.sweep_identity import identity_of
 from cluster._library.experiments.sweep_plots import read_plots, titled
-from cluster._library.experiments.sweep_results import draw, require_matplotlib, result_files
-from cluster._library.experiments.sweep_results import write_results as write_results
-from cluster._library.experiments.sweep_rows import NOT_RUN as NOT_RUN
+from cluster._library.experiments.sweep_results import draw, require_matplotlib, result_files, write_results
 from cluster._library.experiments.sweep_rows import Rows
 from cluster._library.experiments.tables import find_table, write_text
 from cluster._library.notices import notice, warn_of_secrets

@@ -80,8 +80,8 @@ def certify_workers(where: Path, spec: ClusterSpec, machines: Sequence[str]) -> 
 
 
 def write_kubeconfig(where: Path, spec: ClusterSpec, store: CertificateStore) -> None:
-    from cluster._kubernetes.pki.certificate_store import CA
     from cluster._kubernetes.pki.kubeconfig import kubeconfig
+    from cluster._kubernetes.pki.names import CA
 
     if spec.federation is not None:
         return write_federation_kubeconfig(where, spec)
@@ -98,8 +98,9 @@ def write_kubeconfig(where: Path, spec: ClusterSpec, store: CertificateStore) ->
 
 def write_federation_kubeconfig(hub: Path, hub_spec: ClusterSpec | None = None) -> None:
     """Writes the hub's kubeconfig, which has the context `hub` and one for each member."""
-    from cluster._kubernetes.pki.certificate_store import CA, CertificateStore
+    from cluster._kubernetes.pki.certificate_store import CertificateStore
     from cluster._kubernetes.pki.kubeconfig import of_clusters
+    from cluster._kubernetes.pki.names import CA
 
     clusters, folders = {}, {HUB: Layout.of(hub), **Layout.of(hub).members()}
     for name, spec in {HUB: hub_spec or load_spec(hub), **load_members(hub)}.items():

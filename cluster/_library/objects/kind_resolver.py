@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any
 
 from cluster._base.backoff import Backoff
 from cluster._base.errors import UsageError
-from cluster._kubernetes.api.kinds import Kind
+from cluster._kubernetes.api.kinds import Kind, may_be_custom
 from cluster._kubernetes.api.meta import Object, name_of
 from cluster._kubernetes.client.client import Client
-from cluster._library.objects.kinds import BUILT_IN, DEFINITION, KindTable, may_be_custom, table_of
+from cluster._library.objects.kinds import BUILT_IN, DEFINITION, KindTable, table_of
 
 if TYPE_CHECKING:
     from cluster._library.objects.manifests import Document

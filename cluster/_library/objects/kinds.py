@@ -12,8 +12,7 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._experiments.execution.kinds import custom_kinds
-from cluster._kubernetes.api.kinds import KINDS, Kind, index_by_name, kind_for_object, lookup
-from cluster._kubernetes.api.kinds import may_be_custom as may_be_custom
+from cluster._kubernetes.api.kinds import KINDS, Kind, index_by_name, kind_for_object, lookup, may_be_custom
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.client.client import Client
 

@@ -13,8 +13,9 @@ from cluster._base.documents import reader
 from cluster._base.errors import UsageError
 from cluster._base.listing import entries
 from cluster._kubernetes.api import own_metadata
+from cluster._kubernetes.api.kinds import may_be_custom
 from cluster._library.notices import notice
-from cluster._library.objects.kinds import BUILT_IN, may_be_custom
+from cluster._library.objects.kinds import BUILT_IN
 
 Object = dict[str, Any]
 SUFFIXES = (".yaml", ".yml", ".json")

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._base.state_folder import IMAGES, STATE
+from cluster._base.state_search import IMAGES, STATE
 from cluster._experiments.campaign.job import Job, SeedFunction
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.execution.own_checks import refuse_impossible

@@ -24,7 +24,8 @@ from cluster._base.printable import printable
 from cluster._base.wording import counted, first_few
 from cluster._experiments.execution.backups import OLD_BACKUP, Backup, open_backup, restored_disk
 from cluster._experiments.scenario.actions import MOST_BUMP
-from cluster._kubernetes.pki.certificate_store import CA, ENCRYPTION_FILE, CertificateStore
+from cluster._kubernetes.pki.certificate_store import ENCRYPTION_FILE, CertificateStore
+from cluster._kubernetes.pki.names import CA
 from cluster._kubernetes.topology import members
 from cluster._library.connection.cluster_folder import SPEC, load_spec, save_spec, suggest
 from cluster._library.connection.running_cluster import RunningCluster

@@ -9,8 +9,6 @@ from cluster._base.documents import remedies
 from cluster._base.errors import UsageError
 from cluster._experiments.scenario.user_workloads import Ref as Ref
 from cluster._experiments.scenario.user_workloads import Workload as Workload
-from cluster._experiments.scenario.user_workloads import lasting_containers as lasting_containers
-from cluster._experiments.scenario.user_workloads import notices_hangs as notices_hangs
 from cluster._kubernetes.api import patch
 from cluster._kubernetes.api.batch.strategy import prepare_job
 from cluster._kubernetes.api.defaults import default

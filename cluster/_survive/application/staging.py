@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from cluster._base.address_plan import USERS_MACHINE
 from cluster._base.wording import listed
 from cluster._containers.simulated.manifest import START_SECONDS
+from cluster._experiments.scenario.user_workloads import lasting_containers
 from cluster._kubernetes.api import views
 from cluster._kubernetes.api.core.volume_views import NETWORK_DRIVER, ZONAL
 from cluster._kubernetes.api.meta import Object, deep_copy, dict_or_empty, list_or_empty, name_of, namespace_of
@@ -25,7 +26,6 @@ from cluster._survive.application.model import (
     Ref,
     Service,
     Workload,
-    lasting_containers,
     selects,
     template_of,
 )

@@ -7,8 +7,9 @@ import math
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
+from cluster._experiments.scenario.user_workloads import notices_hangs
 from cluster._survive.application import placement
-from cluster._survive.application.model import Workload, notices_hangs, patience
+from cluster._survive.application.model import Workload, patience
 from cluster._survive.application.pod_timing import hook_of, pre_stop_sleep
 from cluster._survive.application.setup import Setup
 from cluster._survive.application.statefulness import nature_of

@@ -15,7 +15,8 @@ from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
 from cluster._base.listing import entries
 from cluster._base.overwriting import begins_with, require_whole_folder
-from cluster._base.state_folder import RUNS, STATE, make_output_folder
+from cluster._base.state_folder import RUNS, make_output_folder
+from cluster._base.state_search import STATE
 from cluster._experiments.history.secret_values import PRIVATE
 from cluster._library.experiments.run_folders import new_folder
 from cluster._survive.sources.own_files import ANSWER, CUTS_ANSWER, INDEX, index_of

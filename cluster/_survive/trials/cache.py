@@ -9,7 +9,8 @@ from pathlib import Path
 
 from cluster._base.durable import replace_file
 from cluster._base.errors import UsageError
-from cluster._base.state_folder import SIMULATED, STATE, make_output_folder
+from cluster._base.state_folder import SIMULATED, make_output_folder
+from cluster._base.state_search import STATE
 from cluster._experiments.campaign.result import Result
 from cluster._experiments.execution.source import source
 from cluster._survive.trials import serialization

@@ -6,8 +6,9 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from cluster._experiments.checkers.clients.requests import requests_of
+from cluster._experiments.history.fault_record import Eviction
 from cluster._experiments.history.record import CLIENT_OFF, NEVER
-from cluster._experiments.history.run import Contact, Eviction, InjectedFault, ObjectEvent, Run
+from cluster._experiments.history.run import Contact, InjectedFault, ObjectEvent, Run
 from cluster._kubernetes.api import meta, views
 from cluster._survive.application.model import Ref
 from cluster._survive.trials.partition_record import PartitionRecord, partition_in

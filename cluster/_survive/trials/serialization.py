@@ -6,7 +6,8 @@ from typing import Any
 import msgpack
 
 from cluster._experiments.campaign.result import Result
-from cluster._experiments.history.run import Contact, Eviction, Run
+from cluster._experiments.history.fault_record import Eviction
+from cluster._experiments.history.run import Contact, Run
 from cluster._survive.application.model import Ref
 from cluster._survive.trials.observation import Observation, PodLife, Request, Ruling, Warned
 from cluster._survive.trials.partition_record import RECORDS_OF_PARTITIONS

@@ -3,8 +3,9 @@
 import math
 
 from cluster._base.config import PROFILES
+from cluster._experiments.scenario.user_workloads import notices_hangs
 from cluster._survive.application.disks import disks_of
-from cluster._survive.application.model import Ref, Workload, notices_hangs
+from cluster._survive.application.model import Ref, Workload
 from cluster._survive.application.pod_timing import lost_node_toleration
 from cluster._survive.application.setup import Setup
 from cluster._survive.trials.faults import FAULTS

@@ -13,7 +13,7 @@ from typing import Any
 
 from cluster._base.errors import UsageError
 from cluster._world.journal_text import describe, level_of, timestamp
-from cluster._world.proc.log_levels import LEVELS as LEVELS
+from cluster._world.proc.log_levels import LEVELS
 
 MAX_BYTES, FILES = 10_000_000, 5
 """Of one file, and how many a process has: NAME.log, and the older NAME.log.1 to .4."""

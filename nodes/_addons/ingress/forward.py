@@ -13,11 +13,12 @@ from multidict import CIMultiDict, CIMultiDictProxy
 from yarl import URL
 
 from cluster._base.addresses import real_port
+from cluster._world.proc.network.ports import USUAL_LIMIT
 from nodes._addons.ingress import paths
 from nodes._addons.ingress.faithful_http import RelayedResponse, UnrepeatedResponse, keep_undecodable_bytes
 from nodes._addons.ingress.routes import PORTS, Backend, Request, Rule, best_pattern
 from nodes._addons.ingress.table import IngressTable
-from nodes._network.ports import USUAL_LIMIT, local_port
+from nodes._network.ports import local_port
 
 HOP_BY_HOP = ("connection", "keep-alive", "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade", "expect")
 MAX_BODY = 16 * 1024 * 1024

@@ -12,9 +12,9 @@ from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
 from nodes._runtime.programs.look_alike import image_path, refuse_arguments, refuse_files, reports_errors
-from nodes._runtime.programs.serving import Server, serve
+from nodes._runtime.programs.serving import serve
 
-__all__ = ["DOCUMENTS", "Handler", "Server", "main"]
+__all__ = ["DOCUMENTS", "Handler", "main"]
 
 DOCUMENTS = "usr/share/nginx/html"
 

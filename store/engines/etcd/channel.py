@@ -12,6 +12,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable
 from typing import Any, cast
 
+from cluster._base.http2 import REFUSED_STREAM, Header, ProtocolError
 from store.engines.etcd.endpoints import Endpoint
 from store.engines.etcd.errors import (
     CANCELLED,
@@ -22,18 +23,7 @@ from store.engines.etcd.errors import (
     RpcError,
     error_from_trailers,
 )
-from store.engines.etcd.http2 import (
-    REFUSED_STREAM,
-    Connection,
-    Data,
-    Event,
-    GoAway,
-    Header,
-    Headers,
-    Pong,
-    ProtocolError,
-    Reset,
-)
+from store.engines.etcd.http2 import Connection, Data, Event, GoAway, Headers, Pong, Reset
 
 PING_EVERY = 6.0
 """Seconds without data after which a connection with open calls is pinged. etcd closes connections that ping more often

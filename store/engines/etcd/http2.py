@@ -31,17 +31,13 @@ from cluster._base.http2 import (
     SET_WINDOW,
     SETTINGS,
     WINDOW_UPDATE,
+    Header,
+    ProtocolError,
     frame,
     number_in,
     settings_frame,
     unpadded,
 )
-from cluster._base.http2 import PADDED as PADDED
-from cluster._base.http2 import PRIORITY as PRIORITY
-from cluster._base.http2 import REFUSED_STREAM as REFUSED_STREAM
-from cluster._base.http2 import Header as Header
-from cluster._base.http2 import ProtocolError as ProtocolError
-from cluster._base.http2 import header_block as header_block
 
 WINDOW = 4 << 20
 """The receive window of a stream in bytes. That of the connection is four times as large."""

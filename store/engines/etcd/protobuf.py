@@ -5,7 +5,7 @@ Messages are defined in `messages`. Callers have to ignore field numbers that th
 
 from cluster._base.errors import StatusError
 from cluster._base.protobuf import message_field as message_field
-from cluster._base.protobuf import varint as varint
+from cluster._base.protobuf import varint
 
 VARINT, FIXED64, LENGTH, FIXED32 = 0, 1, 2, 5
 _U64 = 1 << 64

@@ -16,12 +16,12 @@ from typing import Any
 from cluster._base.config import Etcd
 from cluster._base.documents import encoding
 from cluster._base.errors import UsageError
+from cluster._base.http2 import Header, header_block
 from cluster._world.host import Links
 from store.engines.etcd import messages
 from store.engines.etcd.channel import Channel, Duplex, dial
 from store.engines.etcd.endpoints import Endpoint, endpoints
 from store.engines.etcd.errors import PRECONDITION, UNAVAILABLE, RpcError, needs_new_token
-from store.engines.etcd.http2 import Header, header_block
 
 DIAL = 1.0
 """Seconds for connecting, the TLS handshake and the first HTTP/2 frames."""

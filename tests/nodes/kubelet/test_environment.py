@@ -7,11 +7,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from cluster._kubernetes.api.variables import expand
 from nodes._kubelet.environment import (
     EnvironmentSources,
     MissingReference,
     environment,
-    expand,
     field_value,
     references,
     service_links,

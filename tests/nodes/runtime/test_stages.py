@@ -5,6 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cluster._base.errors import UsageError
+from cluster._containers.images.entry_point import short_name
 from nodes._runtime.stages import (
     ContainerRun,
     container_end,
@@ -13,7 +14,6 @@ from nodes._runtime.stages import (
     parse_stages,
     run_of_command,
     serving,
-    short_name,
 )
 
 

@@ -19,7 +19,8 @@ from _pytest.mark.structures import ParameterSet
 from cluster._base.config import ENGINES as NAMES
 from cluster._base.config import PROFILES, ClusterSpec
 from cluster._base.errors import StatusError
-from cluster._experiments.execution.cap.experiment import CapSetup, run_cap
+from cluster._experiments.execution.cap.clients import CapSetup
+from cluster._experiments.execution.cap.experiment import run_cap
 from cluster._kubernetes.topology import store_spec
 from cluster._world.faults import Partition
 from cluster._world.host import Host

@@ -5,6 +5,7 @@ from hpack import Encoder
 from hypothesis import given
 from hypothesis import strategies as st
 
+from cluster._base.http2 import ProtocolError, header_block
 from store.engines.etcd.http2 import (
     DATA,
     GOAWAY,
@@ -22,9 +23,7 @@ from store.engines.etcd.http2 import (
     GoAway,
     Headers,
     Pong,
-    ProtocolError,
     Reset,
-    header_block,
 )
 
 Frame = tuple[int, int, int, bytes]

@@ -8,7 +8,8 @@ from itertools import pairwise
 from typing import Any
 
 from cluster._base.errors import UsageError
-from cluster._course.labs.definition import build, earlier_lab, edited, parse_mapping
+from cluster._course.labs.definition import earlier_lab, edited
+from cluster._course.labs.mappings import build, parse_mapping
 from cluster._course.labs.process.client import SolutionError
 from cluster._course.labs.simulation import Failure, Simulation, StopTrial
 from cluster._course.labs.trials.raft_cluster import Cluster

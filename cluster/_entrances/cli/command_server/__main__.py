@@ -68,7 +68,8 @@ def _end_with(connection: socket.socket) -> None:
 def _import_commands() -> Main:
     gc.disable()
     compiled.select(compiled.COMPILED)
-    from cluster._entrances.cli.main import COMMANDS, main
+    from cluster._entrances.cli.command_table import COMMANDS
+    from cluster._entrances.cli.main import main
 
     for module in (*(COMMANDS[name][0] for name in sorted(SERVED)), *_IMPORTED_LATE):
         importlib.import_module(f"cluster._entrances.cli.{module}")

@@ -368,7 +368,7 @@ def _requests(pods: Sequence[Object]) -> list[str]:
 
 
 async def _events(client: Client, obj: Object, now: float) -> list[str] | str:
-    from cluster._kubernetes.api.table_convertor import human_duration
+    from cluster._kubernetes.api.printers import human_duration
 
     listed = await client.list("Event", namespace_of(obj) or "default", fields=f"involvedObject.uid={uid_of(obj)}")
     events = sorted(listed["items"], key=_when)

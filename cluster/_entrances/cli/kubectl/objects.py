@@ -12,13 +12,13 @@ from cluster._base.documents import remedies
 from cluster._base.errors import StatusError, UsageError
 from cluster._entrances.cli import output as out
 from cluster._entrances.cli.session import command
-from cluster._kubernetes.api.kinds import Kind
+from cluster._kubernetes.api.kinds import Kind, may_be_custom
 from cluster._kubernetes.api.meta import Object, labels_of, name_of, namespace_of, uid_of
 from cluster._kubernetes.client.client import Client, strict_validation
 from cluster._library.connection.running_cluster import RunningCluster
 from cluster._library.objects.apply import apply_object, in_namespace
 from cluster._library.objects.batches import batches
-from cluster._library.objects.kinds import BUILT_IN, api_kind, load_kind_table, may_be_custom, resolve, split
+from cluster._library.objects.kinds import BUILT_IN, api_kind, load_kind_table, resolve, split
 
 if TYPE_CHECKING:
     from cluster._library.objects.kind_resolver import KindResolver

@@ -14,7 +14,8 @@ from cluster._entrances.cli.tour_parts.stages import Stage
 from cluster._entrances.cli.tour_parts.watcher import ObjectWatcher
 from cluster._entrances.python.handle import AsyncCluster
 from cluster._experiments.checkers.failover_timeline import FailoverStep, FailoverTimeline, last_renewal
-from cluster._experiments.execution.cap.experiment import CapSetup, run_cap
+from cluster._experiments.execution.cap.clients import CapSetup
+from cluster._experiments.execution.cap.experiment import run_cap
 from cluster._experiments.execution.cluster_hosts import wait_nodes_ready
 from cluster._experiments.scenario.parse_context import MANIFESTS
 from cluster._kubernetes.api.meta import Object, deleting, name_of, parse_time, uid_of

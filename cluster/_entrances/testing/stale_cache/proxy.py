@@ -22,8 +22,9 @@ from cluster._entrances.testing.stale_cache.refusals import Attempt, Refusals, n
 from cluster._kubernetes.api.meta import Object, revision_of
 from cluster._kubernetes.apiserver.registry.reads import INITIAL_END
 from cluster._kubernetes.pki.ca import Subject, issue_certificate
-from cluster._kubernetes.pki.certificate_store import CA, CertificateStore
+from cluster._kubernetes.pki.certificate_store import CertificateStore
 from cluster._kubernetes.pki.kubeconfig import kubeconfig
+from cluster._kubernetes.pki.names import CA
 from cluster._library.connection.cluster_folder import load_spec
 from cluster._library.lifecycle.certificates import ADMIN, PKI
 from cluster._world.proc.platform.endpoints import api_url

@@ -4,7 +4,8 @@ from collections.abc import Mapping
 
 from cluster._experiments.checkers.checker import Check, Finding, summarize_located
 from cluster._experiments.checkers.options import Options
-from cluster._experiments.history.run import Eviction, InjectedFault, Run
+from cluster._experiments.history.fault_record import Eviction
+from cluster._experiments.history.run import InjectedFault, Run
 
 
 def _check_drains_end(run: Run, _: Options) -> Finding:

@@ -20,7 +20,7 @@ from cluster._experiments.checkers.options import Option, Options
 from cluster._experiments.history.record import Operation
 from cluster._experiments.history.run import Run
 
-__all__ = ["CHECKS", "Budget", "KeyResult", "LinearizabilityResult", "SearchOutcome", "check_history"]
+__all__ = ["CHECKS", "Budget", "KeyResult", "LinearizabilityResult", "check_history"]
 
 NAME = "linearizable"
 MAX_EXPLAIN_STEPS = 200_000

@@ -18,7 +18,6 @@ from typing import Any
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.linearizability.check import Budget, check_history
 from cluster._experiments.execution.cap.clients import (
-    TIMEOUT,
     CapSetup,
     Side,
     connect_sides,
@@ -31,7 +30,7 @@ from cluster._experiments.execution.fault_notes import note_struck
 from cluster._experiments.execution.nemesis.action import ActionResult, join_names
 from cluster._experiments.history.record import Recorder
 from cluster._experiments.report.cap.ledger import ledger, lost_writes
-from cluster._experiments.report.cap.report import AVAILABLE_ENGINES, EXTERNAL_ENGINES, UNJUDGED_ENGINES, CapReport
+from cluster._experiments.report.cap.report import AVAILABLE_ENGINES, CapReport
 from cluster._world.faults import Partition
 from cluster._world.host import Address
 from cluster._world.interface import World
@@ -40,13 +39,6 @@ from store.client.client import MemberStatus
 from store.engines import Store
 
 __all__ = [
-    "AVAILABLE_ENGINES",
-    "EXTERNAL_ENGINES",
-    "UNJUDGED_ENGINES",
-    "TIMEOUT",
-    "CapReport",
-    "CapSetup",
-    "find_leader",
     "run_cap",
 ]
 

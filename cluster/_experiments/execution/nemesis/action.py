@@ -19,8 +19,7 @@ if TYPE_CHECKING:
     from cluster._experiments.execution.observer import Observer
     from cluster._experiments.execution.targets import Drawn, TargetKind, TargetResolver
     from cluster._experiments.history.effects import Absence
-    from cluster._experiments.history.fault_record import ClientPlace
-    from cluster._experiments.history.run import Eviction
+    from cluster._experiments.history.fault_record import ClientPlace, Eviction
     from cluster._world.power import VolumeLoss
 
 Undo = Callable[[], Awaitable[None]]

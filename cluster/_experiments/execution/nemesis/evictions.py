@@ -8,7 +8,7 @@ from typing import Any
 from cluster._base.errors import StatusError
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, join_names
 from cluster._experiments.execution.observer import Observer
-from cluster._experiments.history.run import Eviction
+from cluster._experiments.history.fault_record import Eviction
 from cluster._kubernetes.api.meta import deleting, key_of, name_of, namespace_of, uid_of
 from cluster._kubernetes.api.policy.disruption import matches_pod
 from cluster._kubernetes.client.client import Client

@@ -9,7 +9,7 @@ from cluster._experiments.execution import membership
 from cluster._experiments.execution.context import RunContext
 from cluster._experiments.execution.nemesis.action import ActionContext, ActionResult, change, join_names
 from cluster._experiments.execution.nemesis.evictions import Evictor, current, watches_budgets
-from cluster._experiments.history.run import Eviction
+from cluster._experiments.history.fault_record import Eviction
 from cluster._kubernetes.api.meta import Object, controller_of, name_of, uid_of
 from cluster._kubernetes.api.views import is_mirror_pod, pod_terminal
 

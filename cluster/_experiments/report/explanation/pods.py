@@ -12,8 +12,8 @@ from cluster._experiments.history.run import ObjectEvent, Run
 from cluster._experiments.report.explanation.scope import SYSTEM, Scope
 from cluster._experiments.report.explanation.section import Excerpt
 from cluster._kubernetes.api import meta, views
+from cluster._kubernetes.api.core.printers import pod_status
 from cluster._kubernetes.api.pod_health import container_statuses, is_well, restarts
-from cluster._kubernetes.api.table_convertor import pod_status
 
 MAX_GROUPS, MAX_WARNINGS, MAX_LINES = 10, 10, 20
 

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from itertools import islice
 from typing import NamedTuple
 
+from cluster._base.node_hosts import kubelet_of
 from cluster._base.wording import listed
 from cluster._experiments.why.answer import Root, Step
 from cluster._experiments.why.causes import MAX_ALIKE
@@ -22,7 +23,6 @@ from cluster._experiments.why.differences.manifest import (
     root_at_volumes,
 )
 from cluster._experiments.why.objects import Object, subject
-from cluster._experiments.why.processes import kubelet_of
 from cluster._experiments.why.words import title
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.core.volume_views import claims_of, is_bound, reachable_from

@@ -3,6 +3,7 @@
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import replace
 
+from cluster._base.node_hosts import kubelet_of
 from cluster._base.wording import listed
 from cluster._experiments.why.answer import Step
 from cluster._experiments.why.chain import Link, Part, derived, fault_link
@@ -21,7 +22,6 @@ from cluster._experiments.why.ledger import LOSSES
 from cluster._experiments.why.object_states import awaiting_verdict, object_state
 from cluster._experiments.why.objects import Object, subject
 from cluster._experiments.why.obstacles import instant
-from cluster._experiments.why.processes import kubelet_of
 from cluster._kubernetes.api import meta, views
 from cluster._kubernetes.api.core.volume_views import claims_of, uses_claim
 from cluster._kubernetes.api.pod_health import container_statuses

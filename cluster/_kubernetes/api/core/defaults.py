@@ -5,8 +5,6 @@ Constant defaults are in the schema's tables. Defaults come before validation, s
 
 import base64
 
-from cluster._kubernetes.api.core.pod_defaults import labels_from_template as labels_from_template
-from cluster._kubernetes.api.core.pod_defaults import pull_policy as pull_policy
 from cluster._kubernetes.api.core.service_validation import has_any_family, is_external
 from cluster._kubernetes.api.meta import Object, deep_copy, dict_or_empty, list_or_empty
 

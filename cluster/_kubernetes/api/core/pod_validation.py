@@ -13,8 +13,6 @@ from cluster._kubernetes.api.core import container_rules as containers
 from cluster._kubernetes.api.core import security_rules as security
 from cluster._kubernetes.api.core.pod_status_rules import status_update
 from cluster._kubernetes.api.core.scheduling_rules import distinct_constraints
-from cluster._kubernetes.api.core.scheduling_rules import node_term as node_term
-from cluster._kubernetes.api.core.scheduling_rules import toleration as toleration
 from cluster._kubernetes.api.field_errors import ROOT, UNDECODABLE, UNKNOWN_FIELD, Errors, MapKey, Path, at
 from cluster._kubernetes.api.meta import Object
 from cluster._kubernetes.api.schema import REGISTRY

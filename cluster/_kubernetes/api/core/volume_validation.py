@@ -6,8 +6,12 @@ from typing import Any
 
 from cluster._kubernetes.api import formats, quantity
 from cluster._kubernetes.api.core.container_rules import is_native
-from cluster._kubernetes.api.core.volume_rules import ISCSI_LIMIT, PERSISTENT_SOURCES, one_of, too_long_for_iscsi
-from cluster._kubernetes.api.core.volume_rules import driver_name as driver_name
+from cluster._kubernetes.api.core.volume_rules import (
+    ISCSI_LIMIT,
+    PERSISTENT_SOURCES,
+    one_of,
+    too_long_for_iscsi,
+)
 from cluster._kubernetes.api.field_errors import ROOT, Errors, MapKey, Path, at
 from cluster._kubernetes.api.field_validation import check_immutable
 from cluster._kubernetes.api.meta import Object, name_of

@@ -8,7 +8,7 @@ from contextlib import suppress
 
 from cluster._kubernetes.api import formats
 from cluster._kubernetes.api.core.validation import is_extended
-from cluster._kubernetes.api.core.volume_validation import driver_name
+from cluster._kubernetes.api.core.volume_rules import driver_name
 from cluster._kubernetes.api.field_errors import ROOT, Errors, MapKey, Path, at
 from cluster._kubernetes.api.field_validation import check_immutable, unique_items, unique_names
 from cluster._kubernetes.api.meta import Object, deleting

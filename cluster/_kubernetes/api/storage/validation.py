@@ -1,7 +1,8 @@
 """Validation of StorageClass, VolumeAttachment, CSIDriver and CSINode (Kubernetes: pkg/apis/storage/validation)."""
 
 from cluster._kubernetes.api import formats
-from cluster._kubernetes.api.core.volume_validation import driver_name, volume_spec
+from cluster._kubernetes.api.core.volume_rules import driver_name
+from cluster._kubernetes.api.core.volume_validation import volume_spec
 from cluster._kubernetes.api.field_errors import ROOT, Errors, Path, at
 from cluster._kubernetes.api.field_validation import check_immutable, unique_items, unique_names
 from cluster._kubernetes.api.meta import Object

@@ -7,8 +7,9 @@ What it may read is decided by `auth/node_authorizer.py`. Source: Kubernetes, "N
 from typing import Any
 
 from cluster._base.node_hosts import CONTROL_PLANE_ROLE
+from cluster._kubernetes.api.pod_references import objects_used_by
 from cluster._kubernetes.apiserver.admission.review import CREATE, DELETE, UPDATE, Plugin, Review, Sources
-from cluster._kubernetes.apiserver.auth.node_authorizer import node_of, objects_used_by
+from cluster._kubernetes.apiserver.auth.node_authorizer import node_of
 
 Object = dict[str, Any]
 MIRROR = "kubernetes.io/config.mirror"

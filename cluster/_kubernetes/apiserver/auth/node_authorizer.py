@@ -6,7 +6,7 @@ Authorization" (plugin/pkg/auth/authorizer/node).
 
 from collections.abc import Mapping, Sequence
 
-from cluster._kubernetes.api.pod_references import objects_used_by as objects_used_by
+from cluster._kubernetes.api.pod_references import objects_used_by
 from cluster._kubernetes.api.selectors import FieldRequirement, FieldSelector
 from cluster._kubernetes.apiserver.auth.attributes import NODE, NODES, Attributes, PolicyRule, UserInfo
 from cluster._kubernetes.apiserver.auth.defaultroles import NODE_RULES

@@ -2,7 +2,8 @@
 
 from typing import ClassVar
 
-from cluster._survive.application.model import Ref, notices_hangs
+from cluster._experiments.scenario.user_workloads import notices_hangs
+from cluster._survive.application.model import Ref
 from cluster._survive.causes.kinds.evidence import Call, Case
 from cluster._survive.causes.kinds.kind import Account, Kind
 from cluster._survive.causes.kinds.subject import Subject

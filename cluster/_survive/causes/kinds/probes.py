@@ -6,8 +6,8 @@ liveness probe asks, or a page that the user's real container has served.
 
 import math
 
+from cluster._experiments.scenario.user_workloads import notices_hangs
 from cluster._kubernetes.api.meta import Object
-from cluster._survive.application.model import notices_hangs
 from cluster._survive.application.setup import LAG
 from cluster._survive.causes.kinds.evidence import SLACK, Call, Case
 from cluster._survive.causes.kinds.kind import Account, Kind, Mend

@@ -3,9 +3,10 @@
 from collections.abc import Iterator
 from typing import Literal
 
+from cluster._experiments.scenario.user_workloads import notices_hangs
 from cluster._kubernetes.api.meta import Object, name_of, namespace_of
 from cluster._survive.application.disks import disks_of
-from cluster._survive.application.model import notices_hangs, scale_target
+from cluster._survive.application.model import scale_target
 from cluster._survive.application.placement import exclusive_keys
 from cluster._survive.application.statefulness import most_replicas, writes_lasting_files
 from cluster._survive.causes.kinds.evidence import Case

@@ -3,8 +3,8 @@
 import math
 
 from cluster._base.config import PROFILES
+from cluster._experiments.scenario.user_workloads import notices_hangs
 from cluster._kubernetes.api.meta import Object
-from cluster._survive.application.model import notices_hangs
 from cluster._survive.application.pod_timing import lost_node_toleration, stays_on_lost_node
 from cluster._survive.causes.kinds.evidence import Case
 from cluster._survive.causes.kinds.inherent import ProbePeriod

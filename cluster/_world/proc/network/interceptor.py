@@ -32,16 +32,11 @@ from cluster._base.address_plan import is_private
 from cluster._base.addresses import DNS_PORT
 from cluster._world.proc.network import cookies, seccomp, sockets
 from cluster._world.proc.network.guards import Guards
-from cluster._world.proc.network.link import TIMEOUT as TIMEOUT
 from cluster._world.proc.network.link import UNREACHABLE, Link
 from cluster._world.proc.network.localhost import PRIVATE, Localhost, is_localhost
 from cluster._world.proc.network.ports import bind_source, ephemeral_ports, is_taken, local_port
 from cluster._world.proc.network.seccomp import SystemCall
-from cluster._world.proc.network.sockets import ANY as ANY
-from cluster._world.proc.network.sockets import MAPPED as MAPPED
-from cluster._world.proc.network.sockets import MAX_DATAGRAM as MAX_DATAGRAM
-from cluster._world.proc.network.sockets import SocketAddress as SocketAddress
-from cluster._world.proc.network.sockets import in_family, own_address
+from cluster._world.proc.network.sockets import ANY, SocketAddress, in_family, own_address
 from cluster._world.proc.network.unix_sockets import UnixSockets
 from cluster._world.proc.supervisor.control_protocol import Message
 

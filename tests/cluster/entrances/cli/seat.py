@@ -11,7 +11,8 @@ import pytest
 
 from cluster._base.config import ClusterSpec
 from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.cli.main import COMMANDS, describe_error
+from cluster._entrances.cli.command_table import COMMANDS
+from cluster._entrances.cli.main import describe_error
 from cluster._kubernetes.client.client import Client
 from cluster._world.sim.host import EPOCH
 

@@ -9,9 +9,10 @@ from cluster._experiments.checkers import inspection, own_check, state_rules
 from cluster._experiments.checkers.options import resolve
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster._experiments.history.crash_states import FINALS, CrashFinding, Sweep
+from cluster._experiments.history.fault_record import Eviction, LinkCount
 from cluster._experiments.history.host_states import RULES
 from cluster._experiments.history.record import NEVER
-from cluster._experiments.history.run import Eviction, LinkCount, MemberRecord, TimelineEvent
+from cluster._experiments.history.run import MemberRecord, TimelineEvent
 from tests.cluster.experiments.checkers import test_federation, test_raft
 from tests.cluster.experiments.checkers.clients import test_locks as locks
 from tests.cluster.experiments.checkers.clients.test_sessions import OLD_NEW, SESSIONS

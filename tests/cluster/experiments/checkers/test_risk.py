@@ -9,7 +9,8 @@ from cluster._base.errors import UsageError
 from cluster._experiments.checkers.checker import Risk
 from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
 from cluster._experiments.history.effects import Absence
-from cluster._experiments.history.run import Contact, LinkCount, TimelineEvent
+from cluster._experiments.history.fault_record import LinkCount
+from cluster._experiments.history.run import Contact, TimelineEvent
 from cluster._experiments.report.junit import junit
 from cluster._experiments.report.page import render_report
 from cluster._experiments.report.summary import summary

@@ -4,7 +4,8 @@ from typing import Any
 
 import pytest
 
-from cluster._experiments.history.run import LinkCount, TimelineEvent
+from cluster._experiments.history.fault_record import LinkCount
+from cluster._experiments.history.run import TimelineEvent
 from tests.cluster.experiments.checkers.runs import run, run_check, strike
 
 

@@ -8,7 +8,8 @@ from cluster._experiments.checkers.application import application_of, touch_of
 from cluster._experiments.checkers.checker import Finding
 from cluster._experiments.checkers.fault_windows import add_causes
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
-from cluster._experiments.history.run import AskedCondition, Contact, Eviction, LinkCount, TimelineEvent
+from cluster._experiments.history.fault_record import Eviction, LinkCount
+from cluster._experiments.history.run import AskedCondition, Contact, TimelineEvent
 from cluster._experiments.report.explanation import explain
 from cluster._experiments.report.junit import junit
 from cluster._experiments.report.summary import summary

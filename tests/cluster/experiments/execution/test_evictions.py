@@ -7,7 +7,7 @@ from cluster._experiments.checkers.registry import CHECKS, evaluate
 from cluster._experiments.execution import run_directory
 from cluster._experiments.execution.nemesis.evictions import Evictor
 from cluster._experiments.execution.runner import simulate
-from cluster._experiments.history.run import Eviction
+from cluster._experiments.history.fault_record import Eviction
 from cluster._experiments.scenario.reader import read
 from cluster._experiments.scenario.writer import dump
 

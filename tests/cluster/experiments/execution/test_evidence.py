@@ -2,7 +2,8 @@
 
 from cluster._experiments.execution.evidence import confirm_faults
 from cluster._experiments.execution.nemesis.action import ActionResult
-from cluster._experiments.history.run import InjectedFault, LinkCount
+from cluster._experiments.history.fault_record import LinkCount
+from cluster._experiments.history.run import InjectedFault
 from cluster._world.journal import Record
 from tests.cluster.experiments.execution.scenarios import make_scenario, simulated, step, strikes
 

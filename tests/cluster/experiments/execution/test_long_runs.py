@@ -21,7 +21,8 @@ from cluster._experiments.history import record
 from cluster._experiments.history.record import _ENDED, Operation
 from cluster._experiments.history.run import EVENT_SPOOLING, TimelineEvent
 from cluster._experiments.report import column_codec, messages, page_data
-from cluster._experiments.report.page import Limits, render_report, report_in_pieces
+from cluster._experiments.report.counterexample import Limits
+from cluster._experiments.report.page import render_report, report_in_pieces
 from cluster._experiments.scenario import files
 from cluster._world.journal import JOURNAL_SPOOLING
 from cluster._world.sim import world

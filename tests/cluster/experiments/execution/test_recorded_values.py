@@ -14,7 +14,8 @@ from cluster._experiments.execution.conditions import as_asked
 from cluster._experiments.execution.contacts import contacts_in, without_vanished_pods
 from cluster._experiments.execution.evidence import unexpected_ends
 from cluster._experiments.execution.run_log import RunLog
-from cluster._experiments.history.run import Contact, LinkCount, TimelineEvent
+from cluster._experiments.history.fault_record import LinkCount
+from cluster._experiments.history.run import Contact, TimelineEvent
 from cluster._experiments.scenario.condition import parse
 from cluster._experiments.scenario.notes import notes
 from cluster._world.sim import SimWorld

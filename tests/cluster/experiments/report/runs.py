@@ -13,8 +13,9 @@ from typing import Any
 from cluster._base.config import PROFILES, ClusterSpec
 from cluster._base.errors import StatusError
 from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
+from cluster._experiments.history.fault_record import LinkCount
 from cluster._experiments.history.record import Recorder
-from cluster._experiments.history.run import InjectedFault, LinkCount, Meta, ObjectEvent, Run, TimelineEvent
+from cluster._experiments.history.run import InjectedFault, Meta, ObjectEvent, Run, TimelineEvent
 from cluster._world.faults import Partition
 from cluster._world.interface import Spec
 from cluster._world.rpc import Rpc

@@ -7,7 +7,8 @@ from html import unescape
 import pytest
 
 from cluster._experiments.report.chains import chains_of
-from cluster._experiments.report.page import Limits, render_report
+from cluster._experiments.report.counterexample import Limits
+from cluster._experiments.report.page import render_report
 from cluster._world.decisions.values import DECISION
 from cluster._world.reasons import REASONS
 from tests.cluster.experiments.report.runs import cluster_run, store_run, verdict

@@ -4,7 +4,8 @@ import json
 from dataclasses import replace
 
 from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
-from cluster._experiments.history.run import InjectedFault, LinkCount, Meta, Run, TimelineEvent
+from cluster._experiments.history.fault_record import LinkCount
+from cluster._experiments.history.run import InjectedFault, Meta, Run, TimelineEvent
 from cluster._experiments.report.chaostoolkit_journal import write_journal
 
 META = Meta(

@@ -15,9 +15,10 @@ from cluster._experiments.checkers.checker import CheckResult, Finding, Verdict
 from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from cluster._experiments.execution import container_logs, run_directory
 from cluster._experiments.execution.runner import simulate
+from cluster._experiments.history.fault_record import LinkCount
 from cluster._experiments.history.old_failures import failure_from_words
 from cluster._experiments.history.record import Operation
-from cluster._experiments.history.run import Contact, ContainerLog, Gap, LinkCount
+from cluster._experiments.history.run import Contact, ContainerLog, Gap
 from cluster._experiments.report.explanation import explain, explanation_lines
 from cluster._experiments.report.explanation.section import as_lines, section
 from cluster._experiments.report.junit import junit

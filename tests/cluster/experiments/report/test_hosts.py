@@ -4,7 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._experiments.history.run import InjectedFault, LinkCount, Meta, ObjectEvent, Run
+from cluster._experiments.history.fault_record import LinkCount
+from cluster._experiments.history.run import InjectedFault, Meta, ObjectEvent, Run
 from cluster._experiments.report import page_data
 from cluster._experiments.report.fault_bands import FAMILIES, fault_bands
 from cluster._experiments.report.hosts import DOWN, PAUSED, UP, host_timelines, leaders_by_term

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from cluster._kubernetes.api.core.defaults import pull_policy
+from cluster._kubernetes.api.core.pod_defaults import pull_policy
 from cluster._kubernetes.api.defaults import default
 from tests.cluster.kubernetes.api.samples import Object, container, node, obj, pod, service, workload
 

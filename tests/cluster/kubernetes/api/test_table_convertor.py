@@ -4,9 +4,11 @@ from typing import Any
 
 import pytest
 
+from cluster._kubernetes.api.core.printers import pod_status
 from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.meta import parse_time
-from cluster._kubernetes.api.table_convertor import human_duration, pod_status, table
+from cluster._kubernetes.api.printers import human_duration
+from cluster._kubernetes.api.table_convertor import table
 from tests.cluster.kubernetes.api.samples import Object, node, obj, pod, service, workload
 
 NOW = parse_time("2026-01-01T01:00:00Z")

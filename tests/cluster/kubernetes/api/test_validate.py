@@ -4,10 +4,11 @@ from typing import Any
 
 import pytest
 
+from cluster._kubernetes.api.field_errors import UNKNOWN_FIELD
 from cluster._kubernetes.api.kinds import KINDS
 from cluster._kubernetes.api.meta import deep_copy
 from cluster._kubernetes.api.patch import merge
-from cluster._kubernetes.api.validate import UNKNOWN_FIELD, invalid_error, validate
+from cluster._kubernetes.api.validate import invalid_error, validate
 from tests.cluster.kubernetes.api.samples import Object, container, node, obj, pod, service, workload
 
 PROBE: Object = {"tcpSocket": {"port": 80}}

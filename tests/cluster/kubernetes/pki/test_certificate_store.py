@@ -10,9 +10,9 @@ import yaml
 
 from cluster._base.errors import UsageError
 from cluster._kubernetes.pki.ca import Subject, create_ca, defect_of, issue_certificate, parse_certificate
-from cluster._kubernetes.pki.certificate_store import CA, CertificateRequest, CertificateStore
+from cluster._kubernetes.pki.certificate_store import CertificateRequest, CertificateStore
 from cluster._kubernetes.pki.kubeconfig import kubeconfig
-from cluster._kubernetes.pki.names import FRONT_PROXY_CA, FRONT_PROXY_CLIENT
+from cluster._kubernetes.pki.names import CA, FRONT_PROXY_CA, FRONT_PROXY_CLIENT
 
 NOW = datetime(2026, 11, 28, tzinfo=UTC)
 SERVER = CertificateRequest(Subject("kube-apiserver"), ("127.77.0.1", "localhost"))

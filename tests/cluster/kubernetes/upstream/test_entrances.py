@@ -9,7 +9,7 @@ from cluster._entrances.cli.main import main
 from cluster._experiments.checkers.registry import CHECKS
 from cluster._experiments.execution.evidence import link_of, proof_of
 from cluster._experiments.execution.nemesis.programs import Reach
-from cluster._experiments.history.run import LinkCount
+from cluster._experiments.history.fault_record import LinkCount
 from cluster._experiments.scenario import files
 from cluster._experiments.scenario.components import with_components
 from cluster._experiments.scenario.semantics import possible_worlds
