@@ -35,7 +35,7 @@ def test_hosts_see_a_starvation_while_it_lasts_and_the_reasons_keep_it(tmp_path:
     assert seen == [False, True, True, False]
     assert monitor.last_starved == 3
     notes = read_latest(tmp_path, ["supervisor"], 10_000).records
-    assert [(note[0], *note[5].values()) for note in notes] == [(2, 1, 10, True), (4, 2, 10, False)]
+    assert [(note[0], *note[5].values()) for note in notes] == [(2, 1, 10, True, 0), (4, 2, 10, False, 0)]
 
 
 def test_the_kernel_has_the_times_of_a_process_that_lives() -> None:
