@@ -9,7 +9,7 @@ SCRIPT_TOOLS := $(VENV)/javascript
 SEED ?= 0
 TIERS ?= fast slow
 JOBS ?= $(shell n=$$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN); echo $$((n < 8 ? n : 8)))
-CORES = $(if $(shell $(BIN)/python -m cluster._base.compiled.build --list),compiled,plain)
+CORES = $(if $(shell $(BIN)/python -m cluster.base.compiled.build --list),compiled,plain)
 INSTALL := CAPSTAN_VENV="$(VENV)" $(PYTHON) -m tests.install
 # `make test IMITATE=mac` runs the tests in the imitation of macOS.
 IMITATION := $(if $(IMITATE),env PYTHONPATH="$(CURDIR)/tests/$(IMITATE)/site:$(CURDIR)")
@@ -91,7 +91,7 @@ durations: $(VENV)/.installed
 	$(BIN)/python -m tests.record_durations
 
 cores: $(VENV)/.installed
-	$(BIN)/python -m cluster._base.compiled.build
+	$(BIN)/python -m cluster.base.compiled.build
 
 # Fills mypy's cache ahead of `make check`, which reports what mypy finds.
 mypy-cache: $(VENV)/.installed
@@ -122,7 +122,7 @@ scripts: $(SCRIPT_TOOLS)/.installed
 	@$(BIN)/python -m tests.javascript --format $(SCRIPT_TOOLS) $(FILES)
 
 check: lint check-scripts types
-	$(BIN)/python -m pytest -q tests/test_architecture.py
+	$(BIN)/python -m pytest -q tests/architecture
 
 sim: $(VENV)/.installed
 	$(BIN)/python -m pytest -n 2 --seeds $(or $(SEEDS),200) tests/sim tests/scenarios
@@ -170,4 +170,4 @@ constraints:
 		--custom-compile-command "make constraints" --output-file tests/constraints.txt
 
 clean:
-	rm -rf $(VENV) .pytest_cache .mypy_cache .ruff_cache .hypothesis cluster/_base/compiled/lib build *.egg-info
+	rm -rf $(VENV) .pytest_cache .mypy_cache .ruff_cache .hypothesis cluster/base/compiled/lib build *.egg-info

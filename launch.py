@@ -4,17 +4,17 @@
     python3 launch.py up        starts a cluster that stays up until `down`
     python3 launch.py --help    lists the other commands
 
-`up` starts a supervisor, which starts 19 processes (cluster/_kubernetes/topology.py):
+`up` starts a supervisor, which starts 19 processes (cluster/topology.py):
 
     3 masters, each with    a member of the store, which Raft replicates    store
-                            an apiserver                                    cluster/_kubernetes/apiserver
-                            a controller manager                            cluster/_kubernetes/controllers
-                            a scheduler                                     cluster/_kubernetes/scheduler
-    3 workers, each with    a kubelet, which runs the pods                  nodes/_kubelet
-                            a kube-proxy                                    nodes/_proxy
-    1 balancer              through which kubectl reaches an apiserver      cluster/_kubernetes/balancer
+                            an apiserver                                    cluster/apiserver
+                            a controller manager                            cluster/controllers
+                            a scheduler                                     cluster/scheduler
+    3 workers, each with    a kubelet, which runs the pods                  nodes/kubelet
+                            a kube-proxy                                    nodes/proxy
+    1 balancer              through which kubectl reaches an apiserver      cluster/balancer
 
-They exchange msgpack over ZeroMQ (cluster/_world/proc/transport). Each message passes the fault rules, so `partition`
+They exchange msgpack over ZeroMQ (cluster/bus/zeromq). Each message passes the fault rules, so `partition`
 can cut any link. `kill`, `pause` and `poweroff` act on the processes themselves.
 """
 
@@ -30,11 +30,11 @@ _OLDEST_PYTHON = (3, 15)
 
 
 def main() -> None:
-    """Runs one of the commands in cluster/_entrances/cli. The installed program `capstan` begins here."""
+    """Runs one of the commands in capstan/cli. The installed program `capstan` begins here."""
     _exit_on_windows()
     _exit_if_python_is_old()  # as in a `.venv` from before a `git pull`
     _find_source()
-    from cluster._entrances.cli.startup import process
+    from capstan.cli.startup import process
 
     process.configure_python()
     process.exit_if_served(sys.argv[1:])  # a running cluster answers `get`, `isolate` and their like sooner
@@ -46,7 +46,7 @@ def _run_as_script() -> None:
     _exit_on_windows()
     _leave_old_python(sys.argv[0])
     _find_source()
-    from cluster._entrances.cli.startup import interpreter, process
+    from capstan.cli.startup import interpreter, process
 
     process.remember_typed_name()
     if not interpreter.ensure_libraries(_VENV, may_postpone=interpreter.is_repeatable(sys.argv[1:])):
@@ -61,7 +61,7 @@ def _exit_on_windows() -> None:
     if sys.platform == "win32":
         from runpy import run_path  # a Python that is too old cannot import the package, and a newer one is no help
 
-        print("error:", run_path(os.path.join(_ROOT, "cluster", "_base", "windows.py"))["REFUSAL"], file=sys.stderr)
+        print("error:", run_path(os.path.join(_ROOT, "cluster", "base", "windows.py"))["REFUSAL"], file=sys.stderr)
         sys.exit(2)
 
 

@@ -3,6 +3,6 @@
 A bench module has `async def run(options: Options) -> list[Row]` or a plain `def`. Timings never decide a test.
 """
 
-from cluster._base import windows
+from cluster.base import windows
 
 windows.refuse()

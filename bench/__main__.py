@@ -8,7 +8,7 @@ import click
 from bench._harness import table as _table
 from bench.boot import LAUNCH
 from bench.rows import Row
-from cluster._base.errors import UsageError
+from cluster.base.errors import UsageError
 
 
 @click.command()

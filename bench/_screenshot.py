@@ -7,7 +7,7 @@ import click
 
 from bench import ui
 from bench.browser import find_chromium
-from cluster._experiments.scenario.parse_context import MANIFESTS
+from capstan.scenario.parse_context import MANIFESTS
 
 SIZE = 1280, 740
 STALE_READS = 20

@@ -19,7 +19,7 @@ from bench._harness.api_comparison import CLIENTS, compare
 from bench.api_server import ApiServer
 from bench.processes import cpu, memory, on_disk
 from bench.rows import Options, Row, against, row
-from cluster._base.errors import UsageError
+from cluster.base.errors import UsageError
 
 ROOT = Path(__file__).absolute().parents[1]
 CONNECTIONS = 32

@@ -27,7 +27,7 @@ from typing import Any, cast
 
 import uvloop
 
-from cluster._base.quantiles import percentile
+from cluster.base.quantiles import percentile
 
 HEAD_END = b"\r\n\r\n"
 LENGTH, CHUNKED, LAST_CHUNK = b"content-length:", b"transfer-encoding: chunked", b"0\r\n\r\n"

@@ -4,14 +4,14 @@ import asyncio
 from pathlib import Path
 from typing import Any
 
-from cluster._base.addresses import API_PORT
-from cluster._base.config import ClusterSpec
-from cluster._kubernetes.topology import placements
-from cluster._library.lifecycle.boot import folders, proc_config
-from cluster._library.lifecycle.certificates import ADMIN, PKI, make_identities
-from cluster._library.spec.subnets import free_subnet
-from cluster._world.proc.launch import down, launch
-from cluster._world.proc.world import ProcWorld
+from capstan.lifecycle.boot import folders, proc_config
+from capstan.lifecycle.certificates import ADMIN, PKI, make_identities
+from capstan.lifecycle.options.subnets import free_subnet
+from cluster.config.addresses import API_PORT
+from cluster.config.spec import ClusterSpec
+from cluster.proc.launch import down, launch
+from cluster.proc.world import ProcWorld
+from cluster.topology import placements
 
 SERVER = "apiserver-0"
 SUBNET = 0

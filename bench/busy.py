@@ -12,10 +12,10 @@ from contextlib import contextmanager
 
 from bench.boot import NAME, launch
 from bench.rows import Options, Row, row
-from cluster._experiments.why.answer import Answer, Reaction
-from cluster._experiments.why.explainer import Explainer
-from cluster._library.connection.running_cluster import RunningCluster
-from cluster._library.explanation.why import evidence_in_folder
+from capstan.connection.running_cluster import RunningCluster
+from capstan.why.answer import Answer, Reaction
+from capstan.why.explainer import Explainer
+from capstan.why.gathering.why import evidence_in_folder
 
 MINUTES = 10.0
 LOOPS_PER_CORE = 8

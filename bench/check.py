@@ -12,13 +12,13 @@ from typing import Any
 
 from bench._harness.model_systems import SYSTEMS, history_of
 from bench.rows import Options, Row, missing, row
-from cluster._base.errors import UsageError
-from cluster._experiments.checkers.linearizability.check import Budget, check_history
-from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
-from cluster._experiments.history.formats import WRITABLE, dump, load
-from cluster._experiments.history.jepsen import from_log
-from cluster._experiments.history.record import Kind, Operation
-from cluster._experiments.history.run import Meta, Run
+from capstan.checkers.linearizability.check import Budget, check_history
+from capstan.checkers.registry import ManualCheckRequest, evaluate
+from capstan.history.formats import WRITABLE, dump, load
+from capstan.history.jepsen.histories import from_log
+from capstan.history.record import Kind, Operation
+from capstan.history.run import Meta, Run
+from cluster.base.errors import UsageError
 
 RECORDED = "CAPSTAN_ETCD_HISTORIES"
 """Environment: the folder with Jepsen's logs against etcd and their verdicts.txt; they are not part of this project."""

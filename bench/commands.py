@@ -11,8 +11,8 @@ from pathlib import Path
 
 from bench.boot import LAUNCH, NAME, launch
 from bench.rows import Options, Row, against, missing, row
-from cluster._base.errors import UsageError
-from cluster._library.connection import cluster_folder
+from capstan.connection import cluster_folder
+from cluster.base.errors import UsageError
 
 _COMMANDS = ("get pods", "status", "isolate worker-0")
 _SCENARIO = "master-lost"

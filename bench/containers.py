@@ -21,20 +21,20 @@ from bench._harness.redis_image import write_archive
 from bench.boot import NAME, launch
 from bench.rows import Options, Row, against, missing, number, row
 from bench.traffic import IN_CLIENT, answers
-from cluster._base.addresses import machine_ip
-from cluster._base.errors import UsageError
-from cluster._containers.images.load import load
-from cluster._containers.images.registry import REGISTRY, Registry
-from cluster._kubernetes.api import views
-from cluster._library.connection.cluster_folder import folder
-from cluster._library.connection.running_cluster import RunningCluster
-from cluster._world.interface import eventually
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.netns import support as private
-from cluster._world.proc.sandbox import support
-from nodes._runtime.container_runtime import ContainerRuntime
-from nodes._runtime.image_pull import ImageSource
-from nodes._runtime.interface import Container, ContainerKey, ContainerSpec
+from capstan.connection.cluster_folder import folder
+from capstan.connection.running_cluster import RunningCluster
+from cluster.api import views
+from cluster.base.errors import UsageError
+from cluster.config.addresses import machine_ip
+from cluster.proc.layout import Layout
+from cluster.proc.netns import support as private
+from cluster.proc.sandbox import support
+from cluster.world.interface import eventually
+from nodes.images.load import load
+from nodes.images.registry import REGISTRY, Registry
+from nodes.runtime.container_runtime import ContainerRuntime
+from nodes.runtime.image_pull import ImageSource
+from nodes.runtime.interface import Container, ContainerKey, ContainerSpec
 
 _PARTS = ("start", "pods", "redis")
 _IMAGE = "capstan-bench:containers"

@@ -16,9 +16,9 @@ from typing import Any
 from bench.rows import Options, Row, row
 from bench.samples import quarters
 from bench.store_workload import VALUE, key
-from cluster._world.interface import Spec
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
+from cluster.bus.rpc import Rpc
+from cluster.sim import SimWorld
+from cluster.world.interface import Spec
 from store.client.client import StoreClient
 from store.config import Config
 from store.engines import RaftEngine

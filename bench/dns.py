@@ -15,11 +15,11 @@ from dns.message import make_query
 from bench.boot import LAUNCH
 from bench.processes import cpu
 from bench.rows import Options, Row, row
-from cluster._base.addresses import DNS_PORT, dns_ip
-from cluster._library.connection.cluster_folder import folder
-from cluster._world.proc.layout import Layout
-from nodes._network.ports import local_port
-from nodes._runtime.runtime_client import RuntimeClient
+from capstan.connection.cluster_folder import folder
+from cluster.config.addresses import DNS_PORT, dns_ip
+from cluster.proc.layout import Layout
+from nodes.network.ports import local_port
+from nodes.runtime.runtime_client import RuntimeClient
 
 NAME = "bench-dns"
 WINDOW = 32

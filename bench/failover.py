@@ -6,10 +6,10 @@ import time
 from bench.boot import NAME, launch
 from bench.first_write import first_write
 from bench.rows import Options, Row, row
-from cluster._base.errors import StatusError
-from cluster._experiments.execution.cap.clients import find_leader
-from cluster._kubernetes.topology import members
-from cluster._library.connection.running_cluster import RunningCluster
+from capstan.cap.clients import find_leader
+from capstan.connection.running_cluster import RunningCluster
+from cluster.base.errors import StatusError
+from cluster.topology import members
 from store.client.client import StoreClient
 
 

@@ -10,11 +10,11 @@ from contextlib import suppress
 import capstan
 from bench.boot import LAUNCH, memory
 from bench.rows import Options, Row, row
-from cluster._base.errors import UsageError
-from cluster._kubernetes.api.meta import Object, condition
-from cluster._library.connection.running_cluster import RunningCluster
-from cluster._library.federation.worlds import Processes
-from cluster._world.proc.supervisor.os_process import descendants
+from capstan.connection.running_cluster import RunningCluster
+from capstan.federation.lifecycle.worlds import Processes
+from cluster.api.meta import Object, condition
+from cluster.base.errors import UsageError
+from cluster.supervisor.os_process import descendants
 
 NAME = "bench-hub"
 MEMBERS = ("bench-east", "bench-west", "bench-north")

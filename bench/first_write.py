@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
 from bench.store_loaders import LoadError
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 
 EVERY = 0.01
 WITHIN = 20.0

@@ -16,9 +16,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from bench.rows import Options, Row, against, row
-from cluster._base import compiled
-from cluster._base.errors import UsageError
-from cluster._base.libraries import install_command
+from cluster.base import compiled
+from cluster.base.errors import UsageError
+from cluster.base.installation import ROOT
+from cluster.base.libraries import install_command
 
 SYSTEMS = ("store", "cluster", "federation")
 KEPT_OUT, TUNING = "kept-out", "tuning"
@@ -48,7 +49,7 @@ def _measure(system: str, words: Sequence[str], rounds: int, cap: float) -> dict
     """The searches run in a process of the tests, which own the bugs, and on plain Python, which they can patch."""
     command = [sys.executable, "-m", "tests.zoo.timed_search", json.dumps([system, words, rounds, cap])]
     environment = os.environ | {compiled.VARIABLE: compiled.PLAIN}
-    done = subprocess.run(command, cwd=compiled.ROOT, env=environment, stdout=subprocess.PIPE, text=True, check=False)
+    done = subprocess.run(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE, text=True, check=False)
     if done.returncode:
         raise UsageError("the searches failed", place="bench hunt", remedy=f"they need `{install_command(['test'])}`")
     answer = json.loads(done.stdout.splitlines()[-1])

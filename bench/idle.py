@@ -8,7 +8,7 @@ from pathlib import Path
 
 from bench.rows import Options, Row, row
 from bench.store_cluster import MEMBERS, OwnCluster, statuses
-from cluster._base.state_search import STATE
+from cluster.base.files.state_search import STATE
 from store.client.client import MemberStatus
 
 MINUTES = 60.0

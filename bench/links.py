@@ -5,10 +5,10 @@ import time
 
 from bench.boot import NAME, launch
 from bench.rows import Options, Row, row
-from cluster._library.connection.cluster_folder import folder
-from cluster._library.connection.running_cluster import RunningCluster
-from cluster._world.faults import Partition
-from cluster._world.journal import DELIVER, read
+from capstan.connection.cluster_folder import folder
+from capstan.connection.running_cluster import RunningCluster
+from cluster.faults.rules import Partition
+from cluster.journal.records import DELIVER, read
 
 
 async def _measure(rounds: int) -> tuple[list[float], list[float], list[tuple[float, float]]]:

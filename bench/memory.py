@@ -12,8 +12,8 @@ from bench.rows import Options, Row, row
 from bench.store_cluster import MEMBERS, OwnCluster
 from bench.store_load import runner
 from bench.store_loaders import LoadError
-from cluster._base.state_search import STATE
-from cluster._world.proc.layout import Layout
+from cluster.base.files.state_search import STATE
+from cluster.proc.layout import Layout
 from store.engines import Store
 
 KEYS = 100_000

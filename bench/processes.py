@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from bench.samples import Cores
-from cluster._base.errors import UsageError
+from cluster.base.errors import UsageError
 
 TICK = os.sysconf("SC_CLK_TCK")
 VOLATILE = ("tmpfs", "ramfs", "devtmpfs")

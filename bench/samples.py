@@ -4,7 +4,7 @@ import statistics
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 
-from cluster._base.quantiles import percentile
+from cluster.base.quantiles import percentile
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,15 +21,15 @@ from bench._harness.client_limits import LIFT, LIFTED
 from bench.boot import NAME, launch, memory
 from bench.processes import cpu
 from bench.rows import Options, Row, against, row
-from cluster._base.errors import StatusError, UsageError
-from cluster._experiments.checkers.failover_timeline import FailoverTimeline, last_renewal
-from cluster._experiments.report.failover_clocks import compare_to_prediction
-from cluster._kubernetes.api import meta, views
-from cluster._kubernetes.api.meta import Object
-from cluster._kubernetes.client.client import Client
-from cluster._kubernetes.client.informer import InformerSet
-from cluster._kubernetes.client.reflector import PROMPT
-from cluster._library.connection.running_cluster import RunningCluster
+from capstan.checkers.failover.timeline import FailoverTimeline, last_renewal
+from capstan.connection.running_cluster import RunningCluster
+from capstan.report.diagrams.failover_clocks import compare_to_prediction
+from cluster.api import meta, views
+from cluster.api.meta import Object
+from cluster.base.errors import StatusError, UsageError
+from cluster.client.client import Client
+from cluster.client.informer import InformerSet
+from cluster.client.reflector import PROMPT
 
 SMALL, SMALL_PODS = "3x3", 300
 """The cluster of a plain `up`, but for its simulated containers; only its pods are measured."""

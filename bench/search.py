@@ -22,7 +22,7 @@ import yaml
 
 from bench.boot import LAUNCH
 from bench.rows import Options, Row, row
-from cluster._base.errors import UsageError
+from cluster.base.errors import UsageError
 
 _ALGORITHMS = LAUNCH.parent / "tests" / "algorithms"
 _KEPT_ASIDE = ("chain_replication", "membership", "multi_paxos")

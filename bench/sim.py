@@ -18,18 +18,18 @@ from bench._harness import standing_cluster as _standing_cluster
 from bench.rows import Options, Row, missing, row
 from bench.sim_cores import play_on_both
 from bench.sim_memory import peak_of
-from cluster._base import compiled
-from cluster._base.config import PROFILES, ClusterSpec
-from cluster._base.errors import UsageError
-from cluster._experiments.campaign import scenario_job
-from cluster._experiments.campaign.job import Task, TaskResult
-from cluster._experiments.campaign.pool import WorkerPool
-from cluster._experiments.campaign.worker import settle
-from cluster._experiments.execution.cluster_hosts import connect_client, start_cluster_hosts, wait_nodes_ready
-from cluster._experiments.execution.register import Plan, run_register
-from cluster._kubernetes.topology import workers
-from cluster._world.proc.platform import can_fork_safely
-from cluster._world.sim import SimWorld
+from capstan.campaign import scenario_job
+from capstan.campaign.job import Task, TaskResult
+from capstan.campaign.pool import WorkerPool
+from capstan.campaign.worker import settle
+from capstan.execution.cluster_hosts import connect_client, start_cluster_hosts, wait_nodes_ready
+from capstan.execution.register import Plan, run_register
+from cluster.base import compiled
+from cluster.base.errors import UsageError
+from cluster.config.spec import PROFILES, ClusterSpec
+from cluster.proc.platform import can_fork_safely
+from cluster.sim import SimWorld
+from cluster.topology import workers
 
 _PARTS = ("default", "hunt", "cluster", "runs", "compiled", "large", "replays", "memory")
 _LONG_PARTS = ("standing", "longest", "day")

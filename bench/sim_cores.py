@@ -8,10 +8,11 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from cluster._base import compiled
-from cluster._experiments.campaign.worker import settle
-from cluster._experiments.execution.register import Plan, run_register
-from cluster._world.sim import SimWorld
+from capstan.campaign.worker import settle
+from capstan.execution.register import Plan, run_register
+from cluster.base import compiled
+from cluster.base.installation import ROOT
+from cluster.sim import SimWorld
 
 
 class Played(NamedTuple):
@@ -30,7 +31,7 @@ def play_on_both(seeds: Iterable[int]) -> Iterator[tuple[Played, Played]]:
 def _start(cores: str) -> subprocess.Popen[str]:
     command, pipe = [sys.executable, "-m", "bench.sim_cores"], subprocess.PIPE
     environment = os.environ | {compiled.VARIABLE: cores}
-    return subprocess.Popen(command, cwd=compiled.ROOT, env=environment, stdin=pipe, stdout=pipe, text=True)
+    return subprocess.Popen(command, cwd=ROOT, env=environment, stdin=pipe, stdout=pipe, text=True)
 
 
 def _ask(process: subprocess.Popen[str], seed: int) -> Played:

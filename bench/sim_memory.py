@@ -7,8 +7,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from cluster._base import compiled
-from cluster._base.errors import UsageError
+from cluster.base.errors import UsageError
+from cluster.base.installation import ROOT
 
 ROUND = 100
 """Virtual seconds in which each fault occurs once."""
@@ -53,7 +53,7 @@ def peak_of(seconds: int, seed: int) -> Peak:
         file, folder = Path(work, "long.yaml"), Path(work, "run")
         file.write_text(scenario(seconds))
         command = [sys.executable, "-c", COMMAND, "run", str(file), "--seed", str(seed), "--out", str(folder)]
-        done = subprocess.run(command, cwd=compiled.ROOT, capture_output=True, text=True, check=False)
+        done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
         if done.returncode:
             said = f"{done.stdout[-2000:]}{done.stderr}"
             raise UsageError(f"the run of {seconds} s with seed {seed} does not hold:\n{said}", place="bench sim")

@@ -16,10 +16,10 @@ from bench.samples import quarters
 from bench.store_cluster import MEMBERS, OwnCluster, statuses
 from bench.store_load import runner
 from bench.store_workload import VALUE, key
-from cluster._base.errors import StatusError
-from cluster._base.quantiles import percentile
-from cluster._base.state_search import STATE
-from cluster._world.proc.layout import Layout
+from cluster.base.errors import StatusError
+from cluster.base.files.state_search import STATE
+from cluster.base.quantiles import percentile
+from cluster.proc.layout import Layout
 
 MINUTES = 60.0
 RATE = 100.0

@@ -22,11 +22,11 @@ from bench.store_cluster import SUBNET, OwnCluster
 from bench.store_loaders import System
 from bench.store_results import ETCD, TOOL, Results, rate, rows_of
 from bench.store_workload import KINDS
-from cluster._base.config import REPAIRED_RAFTOS
-from cluster._base.errors import StatusError, UsageError
-from cluster._base.libraries import install_command
-from cluster._base.state_folder import BENCH_STORE, make_output_folder
-from cluster._base.state_search import STATE
+from cluster.base.errors import StatusError, UsageError
+from cluster.base.files.state_folder import BENCH_STORE, make_output_folder
+from cluster.base.files.state_search import STATE
+from cluster.base.libraries import install_command
+from cluster.config.spec import REPAIRED_RAFTOS
 from store.engines import published
 
 CLIENTS = (1, 16, 64, 256)

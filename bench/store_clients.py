@@ -13,10 +13,10 @@ from typing import Any
 
 from bench.store_load import Outcome
 from bench.store_workload import EVENTS, MIX, PREFIX, VALUE, Deliveries, Phase, event_key, event_of, event_value
-from cluster._base.config import PROFILES
-from cluster._base.errors import StatusError
-from cluster._world.proc.world import ProcWorld
-from cluster._world.rpc import Rpc
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.config.spec import PROFILES
+from cluster.proc.world import ProcWorld
 from store.engines import Store, WatchStream, engine
 from store.mvcc.values import Compare, Put, Range, prefix_end
 

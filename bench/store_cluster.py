@@ -9,12 +9,12 @@ from typing import Any
 from bench.first_write import first_write
 from bench.samples import Cell, Sample
 from bench.store_loaders import LoadError, Loaders
-from cluster._base.config import OWN_KEY_SPACE, PROFILES, Timing
-from cluster._base.errors import StatusError
-from cluster._world.interface import Spec
-from cluster._world.proc.launch import down, launch
-from cluster._world.proc.world import ProcWorld
-from cluster._world.rpc import Rpc
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.config.spec import OWN_KEY_SPACE, PROFILES, Timing
+from cluster.proc.launch import down, launch
+from cluster.proc.world import ProcWorld
+from cluster.world.interface import Spec
 from store.client.client import MemberStatus
 from store.engines import Store, engine
 

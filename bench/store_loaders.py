@@ -16,9 +16,9 @@ from bench.processes import Window
 from bench.samples import Cell, Cores, Sample, sample
 from bench.store_load import unpacked
 from bench.store_workload import Phase, latest_of, phases
-from cluster._base import compiled
-from cluster._base.errors import UsageError
-from cluster._base.quantiles import percentile
+from cluster.base import compiled
+from cluster.base.errors import UsageError
+from cluster.base.quantiles import percentile
 
 ROOT = Path(__file__).resolve().parents[1]
 LONGEST = 1 << 26

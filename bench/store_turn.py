@@ -12,10 +12,10 @@ from collections.abc import Callable
 from types import SimpleNamespace as Fake
 from typing import Any, cast
 
-from cluster._world.host import Host
-from cluster._world.rpc import Rpc
-from cluster._world.rpc_batching import BATCH_SUFFIX, BatchHandler, RequestBatch
-from cluster._world.wire import pack, unpack
+from cluster.bus.rpc import Rpc
+from cluster.bus.rpc_batching import BATCH_SUFFIX, BatchHandler, RequestBatch
+from cluster.bus.wire import pack, unpack
+from cluster.world.host import Host
 from store.client.client import Compare, Put, Range
 from store.client.requests import put_request, txn_request, update_request, update_result, with_term
 from store.config import Config

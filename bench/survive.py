@@ -18,13 +18,13 @@ from bench._harness import survive_cpu
 from bench._harness.tutorial import MANIFESTS, build_images
 from bench.boot import LAUNCH
 from bench.rows import Options, Row, missing, row
-from cluster._base.errors import UsageError
-from cluster._survive.command.request import survive
-from cluster._survive.report.formats import json_data
-from cluster._survive.report.result import Survival
-from cluster._survive.report.sentences import report_of
-from cluster._survive.report.sentences.verdict import headline
-from cluster._world.proc.sandbox import support
+from capstan.survival.command.request import survive
+from capstan.survival.report.formats import json_data
+from capstan.survival.report.result import Survival
+from capstan.survival.report.sentences import report_of
+from capstan.survival.report.sentences.verdict import headline
+from cluster.base.errors import UsageError
+from cluster.proc.sandbox import support
 
 PARTS = ("sim", "copies", "variants", "containers", *survive_cpu.PARTS)
 COPIES = 10

@@ -26,19 +26,19 @@ from bench.boot import LAUNCH, NAME, launch
 from bench.processes import cpu
 from bench.rows import Options, Row, against, missing, number, row
 from bench.traffic_load import MESSAGE, PORT
-from cluster._base.addresses import machine_ip
-from cluster._base.quantiles import quantile
-from cluster._kubernetes.api import views
-from cluster._library.connection.cluster_folder import folder
-from cluster._library.connection.running_cluster import RunningCluster
-from cluster._world.faults import Partition, to_data
-from cluster._world.interface import eventually
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.netns import support
-from cluster._world.proc.network import seccomp
-from cluster._world.proc.network.client import connect
-from cluster._world.proc.supervisor.control_protocol import call_blocking
-from cluster._world.proc.supervisor.os_process import many_files
+from capstan.connection.cluster_folder import folder
+from capstan.connection.running_cluster import RunningCluster
+from cluster.api import views
+from cluster.base.quantiles import quantile
+from cluster.config.addresses import machine_ip
+from cluster.faults.rules import Partition, to_data
+from cluster.proc.layout import Layout
+from cluster.proc.netns import support
+from cluster.proc.network import seccomp
+from cluster.proc.network.client import connect
+from cluster.supervisor.control_protocol import call_blocking
+from cluster.supervisor.os_process import many_files
+from cluster.world.interface import eventually
 
 CONNECTIONS = 32
 HELD = 1000

@@ -20,14 +20,14 @@ from bench.boot import LAUNCH
 from bench.browser import Browser, find_chromium
 from bench.processes import cpu
 from bench.rows import Options, Row, missing, row
-from cluster._base.errors import UsageError
-from cluster._base.quantiles import quantile
-from cluster._entrances.ui.history import SECONDS, History, embedded
-from cluster._entrances.ui.picture import Picture
-from cluster._library.connection.cluster_folder import folder
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.supervisor.control_protocol import call_blocking
-from cluster._world.proc.supervisor.os_process import descendants
+from capstan.connection.cluster_folder import folder
+from capstan.ui.view.history import SECONDS, History, embedded
+from capstan.ui.view.picture import Picture
+from cluster.base.errors import UsageError
+from cluster.base.quantiles import quantile
+from cluster.proc.layout import Layout
+from cluster.supervisor.control_protocol import call_blocking
+from cluster.supervisor.os_process import descendants
 
 NAME = "bench-ui"
 PARTS = ("speed", "idle", "large", "history")

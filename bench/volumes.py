@@ -16,12 +16,12 @@ from statistics import median
 
 from bench.boot import LAUNCH, NAME, launch
 from bench.rows import Options, Row, against, missing, row
-from cluster._base.errors import UsageError
-from cluster._kubernetes.api import views
-from cluster._library.connection.cluster_folder import folder
-from cluster._library.connection.running_cluster import RunningCluster
-from cluster._world.interface import eventually
-from cluster._world.proc.volumes.servers import unavailable
+from capstan.connection.cluster_folder import folder
+from capstan.connection.running_cluster import RunningCluster
+from cluster.api import views
+from cluster.base.errors import UsageError
+from cluster.proc.volumes.servers import unavailable
+from cluster.world.interface import eventually
 
 _PARTS = ("postgres", "redis", "read", "write")
 _POD = "disk"

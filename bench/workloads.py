@@ -12,10 +12,10 @@ from bench._harness.client_limits import LIFT, LIFTED
 from bench.boot import NAME, launch, memory
 from bench.processes import cpu
 from bench.rows import Options, Row, missing, row
-from cluster._base.errors import StatusError, UsageError
-from cluster._kubernetes.api.meta import Object
-from cluster._kubernetes.client.client import Client
-from cluster._library.connection.running_cluster import RunningCluster
+from capstan.connection.running_cluster import RunningCluster
+from cluster.api.meta import Object
+from cluster.base.errors import StatusError, UsageError
+from cluster.client.client import Client
 
 SET_PODS = 100
 JOB_PODS = 500

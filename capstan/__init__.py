@@ -13,23 +13,23 @@ from typing import TYPE_CHECKING
 from capstan._exports import load as _load
 
 if TYPE_CHECKING:
-    from cluster._base.errors import StatusError, UsageError
-    from cluster._entrances.python.blocking import Cluster, Fault
-    from cluster._entrances.python.federation_blocking import Federation
-    from cluster._entrances.python.federation_handle import AsyncFederation
-    from cluster._entrances.python.handle import AsyncCluster, AsyncFault
-    from cluster._library.connection.exposed_ports import ExposedPort
-    from cluster._library.experiments.results import FaultInForce, Result, Status
-    from cluster._library.experiments.runs import load, run
-    from cluster._library.experiments.sweeps import Sweep, sweep
-    from cluster._library.explanation.why import Answer
-    from cluster._library.federation.status import MemberStatus
-    from cluster._library.simulation.control import TimeState
-    from cluster._library.simulation.outcomes import Comparison
-    from cluster._own_hosts.face import Cause, Host, Message
-    from cluster._own_hosts.store import StoreEntry
-    from cluster._survive.command.answer import Survival
-    from cluster._survive.command.request import survive
+    from capstan.connection.exposed_ports import ExposedPort
+    from capstan.federation.lifecycle.status import MemberStatus
+    from capstan.federation.python.blocking import Federation
+    from capstan.federation.python.handle import AsyncFederation
+    from capstan.python.blocking import Cluster, Fault
+    from capstan.python.handle import AsyncCluster, AsyncFault
+    from capstan.runs.results import FaultInForce, Result, Status
+    from capstan.runs.runs import load, run
+    from capstan.simulation.control import TimeState
+    from capstan.simulation.outcomes import Comparison
+    from capstan.survival.command.answer import Survival
+    from capstan.survival.command.request import survive
+    from capstan.sweeps.runner import Sweep, sweep
+    from capstan.why.gathering.why import Answer
+    from cluster.base.errors import StatusError, UsageError
+    from cluster.own_hosts.face import Cause, Host, Message
+    from cluster.own_hosts.store import StoreEntry
 
     __version__: str
 

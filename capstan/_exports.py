@@ -6,32 +6,32 @@ import sys
 from pathlib import Path
 
 PLACES = {
-    "Answer": "cluster._library.explanation.why",
-    "AsyncCluster": "cluster._entrances.python.handle",
-    "AsyncFault": "cluster._entrances.python.handle",
-    "AsyncFederation": "cluster._entrances.python.federation_handle",
-    "Cause": "cluster._own_hosts.face",
-    "Cluster": "cluster._entrances.python.blocking",
-    "Comparison": "cluster._library.simulation.outcomes",
-    "ExposedPort": "cluster._library.connection.exposed_ports",
-    "Fault": "cluster._entrances.python.blocking",
-    "FaultInForce": "cluster._library.experiments.results",
-    "Federation": "cluster._entrances.python.federation_blocking",
-    "Host": "cluster._own_hosts.face",
-    "MemberStatus": "cluster._library.federation.status",
-    "Message": "cluster._own_hosts.face",
-    "Result": "cluster._library.experiments.results",
-    "Status": "cluster._library.experiments.results",
-    "StatusError": "cluster._base.errors",
-    "StoreEntry": "cluster._own_hosts.store",
-    "Survival": "cluster._survive.command.answer",
-    "Sweep": "cluster._library.experiments.sweeps",
-    "TimeState": "cluster._library.simulation.control",
-    "UsageError": "cluster._base.errors",
-    "load": "cluster._library.experiments.runs",
-    "run": "cluster._library.experiments.runs",
-    "survive": "cluster._survive.command.request",
-    "sweep": "cluster._library.experiments.sweeps",
+    "Answer": "capstan.why.gathering.why",
+    "AsyncCluster": "capstan.python.handle",
+    "AsyncFault": "capstan.python.handle",
+    "AsyncFederation": "capstan.federation.python.handle",
+    "Cause": "cluster.own_hosts.face",
+    "Cluster": "capstan.python.blocking",
+    "Comparison": "capstan.simulation.outcomes",
+    "ExposedPort": "capstan.connection.exposed_ports",
+    "Fault": "capstan.python.blocking",
+    "FaultInForce": "capstan.runs.results",
+    "Federation": "capstan.federation.python.blocking",
+    "Host": "cluster.own_hosts.face",
+    "MemberStatus": "capstan.federation.lifecycle.status",
+    "Message": "cluster.own_hosts.face",
+    "Result": "capstan.runs.results",
+    "Status": "capstan.runs.results",
+    "StatusError": "cluster.base.errors",
+    "StoreEntry": "cluster.own_hosts.store",
+    "Survival": "capstan.survival.command.answer",
+    "Sweep": "capstan.sweeps.runner",
+    "TimeState": "capstan.simulation.control",
+    "UsageError": "cluster.base.errors",
+    "load": "capstan.runs.runs",
+    "run": "capstan.runs.runs",
+    "survive": "capstan.survival.command.request",
+    "sweep": "capstan.sweeps.runner",
 }
 OURS = ("cluster", "store", "nodes")
 
@@ -39,14 +39,14 @@ OURS = ("cluster", "store", "nodes")
 def load(name: str) -> object:
     if name == "__version__":
         check_names()
-        return importlib.import_module("cluster._experiments.execution.source").version()
+        return importlib.import_module("capstan.execution.source").version()
     if name not in PLACES:
         raise AttributeError(f"module 'capstan' has no attribute {name!r}")
     check_names()
     if PLACES[name] in sys.modules:
         return getattr(importlib.import_module(PLACES[name]), name)
-    from cluster._base.compiled.dataclass_methods import deferring
-    from cluster._library.lifecycle.long_lived import long_lived
+    from capstan.lifecycle.long_lived import long_lived
+    from cluster.base.compiled.dataclass_methods import deferring
 
     with long_lived(), deferring():
         return getattr(importlib.import_module(PLACES[name]), name)

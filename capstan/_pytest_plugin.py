@@ -14,7 +14,7 @@ import pytest
 from capstan._exports import check_names
 
 if TYPE_CHECKING:
-    from cluster.testing.cluster import Cluster
+    from capstan.testing.fixture import Cluster
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -23,7 +23,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_exception_interact(call: pytest.CallInfo[object], report: pytest.CollectReport | pytest.TestReport) -> None:
     """Reports a test or a module that imports Capstan on Windows with the refusal alone, and without a traceback."""
-    if sys.platform == "win32" and call.excinfo and (windows := sys.modules.get("cluster._base.windows")):
+    if sys.platform == "win32" and call.excinfo and (windows := sys.modules.get("cluster.base.windows")):
         errors = (call.excinfo.value, call.excinfo.value.__cause__)  # the collection of a module wraps the error
         if any(isinstance(error, ImportError) and str(error) == windows.REFUSAL for error in errors):
             report.longrepr = windows.REFUSAL
@@ -34,10 +34,10 @@ def capstan_session(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPa
     """The cluster of all tests, for fixtures that prepare it: what is there at `keep()` outlasts resets."""
     check_names()
     if sys.platform == "win32":
-        from cluster._base.windows import REFUSAL
+        from cluster.base.windows import REFUSAL
 
         pytest.fail(REFUSAL, pytrace=False)
-    from cluster.testing.cluster import Cluster
+    from capstan.testing.fixture import Cluster
 
     with Cluster(tmp_path_factory.mktemp("capstan"), shlex.split(pytestconfig.getini("capstan_up"))) as cluster:
         yield cluster

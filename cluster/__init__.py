@@ -27,10 +27,10 @@ import sys
 if sys.version_info < (3, 14):
     raise RuntimeError("Capstan needs Python 3.15 or later; get it from python.org, or by `uv python install 3.15`")
 
-from cluster._base import compiled, windows
+from cluster.base import compiled, windows
 
 if compiled.is_own_program():
-    from cluster._base.compiled import dataclass_methods
+    from cluster.base.compiled import dataclass_methods
 
     dataclass_methods.defer()
 compiled.select(compiled.PLAIN)

@@ -10,6 +10,6 @@
 These wings are private, like those of `cluster`. The folder `proxy` holds only the public module that a lab imports.
 """
 
-from cluster._base import windows
+from cluster.base import windows
 
 windows.refuse()

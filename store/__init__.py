@@ -1,7 +1,7 @@
 """The store: a replicated key space with etcd's semantics, on raft.
 
 The way of a write. The client's router sends it to the leader; the requests that a host makes in one turn of its event
-loop travel as one message (cluster/_world/rpc_batching.py). The leader's KVService checks each of them, and the member
+loop travel as one message (cluster/bus/rpc_batching.py). The leader's KVService checks each of them, and the member
 makes one log entry of all that have arrived in a turn and proposes it to its raft node. What the node then wants done
 happens in this order, which makes it safe:
 
@@ -28,6 +28,6 @@ the entry, and a restart loads the newest snapshot and the log after it.
 Keys and values are bytes; nothing here knows Kubernetes.
 """
 
-from cluster._base import windows
+from cluster.base import windows
 
 windows.refuse()

@@ -13,10 +13,10 @@ import hashlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
-from cluster._base.errors import UsageError
-from cluster._base.formats import check_format
-from cluster._world.host import Disk
-from cluster._world.wire import pack, unpack
+from cluster.base.errors import UsageError
+from cluster.base.files.formats import check_format
+from cluster.bus.wire import pack, unpack
+from cluster.world.host import Disk
 from store.mvcc.space import Space
 from store.raft.messages import Configuration, HardState, SnapshotMeta
 from store.server.state_machine import StateMachine

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from cluster._base.errors import UsageError
+from cluster.base.errors import UsageError
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,13 +62,13 @@ class Config:
     and saves a large state more often."""
     retransmit: float = 0.0
     """TCP's first wait in seconds before it sends again, by which a cut stalls the connections between members
-    (cluster/_world/retransmission.py). With 0 members exchange single messages, and rejoin as soon as a cut ends."""
+    (cluster/bus/retransmission.py). With 0 members exchange single messages, and rejoin as soon as a cut ends."""
     pre_vote: bool = True
     """Whether a member finds out that it could win before it begins a term (etcd: --pre-vote)."""
     blocking_sync: bool = False
     """Whether Raft stands still while the log is synced, as etcd's does. A stalled disk then holds up heartbeats."""
     gather_period: float = 0.0
-    """Seconds between the ticks at which Kubernetes' Leases are renewed (cluster/_base/ticks.py). The leader gathers
+    """Seconds between the ticks at which Kubernetes' Leases are renewed (cluster/base/ticks.py). The leader gathers
     the renewals of a tick for 0.4 heartbeats, and makes one entry of them (0: it never waits)."""
     show: bool = False
     """Whether the member shows its role, term, vote, commit index and log, as added hosts show their states."""
@@ -77,7 +77,7 @@ class Config:
     commit_own_term: bool = True
     """Whether a leader commits by counting only entries of its own term. If not, committed entries can be lost."""
     logs: str = ""
-    """The logs with which the members of a new cluster begin (cluster/_base/initial_logs.py)."""
+    """The logs with which the members of a new cluster begin (cluster/config/initial_logs.py)."""
     term: int = 0
     """The term in which they begin (0: the highest in `logs`)."""
     check_quorum: bool = True

@@ -16,17 +16,14 @@ from math import inf
 
 from mypy_extensions import mypyc_attr
 
-from cluster._base.errors import InvariantViolation, StatusError
-from cluster._world.decisions.values import record
-from cluster._world.host import Envelope, Host, Receiver
-from cluster._world.retransmission import Connections
-from cluster._world.rpc import Rpc
-from cluster._world.timer_notes import ELECTION, OVERDUE, QUORUM, Timer, TimerNotes
-from cluster._world.wire import pack, unpack
+from cluster.base.errors import InvariantViolation, StatusError
+from cluster.bus.retransmission import Connections
+from cluster.bus.rpc import Rpc
+from cluster.bus.wire import pack, unpack
+from cluster.journal.decisions.values import record
+from cluster.journal.timer_notes import ELECTION, OVERDUE, QUORUM, Timer, TimerNotes
+from cluster.world.host import Envelope, Host, Receiver
 from store import codec
-from store._slow_disk.delays import DiskDelays
-from store._teaching.initial_logs import first_state
-from store._teaching.raft_state import RaftState
 from store.config import Config
 from store.duties import DUTIES, Duties
 from store.mvcc.lessor import Lessor
@@ -47,7 +44,10 @@ from store.server.switches import Switches, is_ignored
 from store.server.term_guard import TermGuard
 from store.server.trace import LogPositionTrace
 from store.server.watch_service import WatchService
+from store.slow_disk.delays import DiskDelays
 from store.snapshot.format import SnapshotError
+from store.teaching.initial_logs import first_state
+from store.teaching.raft_state import RaftState
 
 __all__ = ["Config", "Member", "run"]
 

@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from cluster._base.errors import HaltError
-from cluster._world.host import Disk
-from cluster._world.wire import unpack
+from cluster.base.errors import HaltError
+from cluster.bus.wire import unpack
+from cluster.world.host import Disk
 from store.config import Config
 from store.raft import confchange
 from store.raft.messages import CONFIGURATION, NORMAL, Configuration, SnapshotMeta

@@ -21,9 +21,9 @@ import pytest
 from tests.lanes import ROOT
 
 ORDINARY = (
-    "tests/cluster/containers/images/test_*.py",
-    "tests/cluster/world/test_leftovers.py",
-    "tests/cluster/world/test_wipe.py",
+    "tests/nodes/images/test_*.py",
+    "tests/cluster/proc/test_leftovers.py",
+    "tests/cluster/proc/test_wipe.py",
     "tests/kubectl/test_addons.py",
     "tests/kubectl/test_dns.py",
     "tests/kubectl/test_images.py",
@@ -107,9 +107,9 @@ def _as_owner():
 
 
 def _after_change_of_user():
-    from cluster._world.proc.network import seccomp
-    from cluster._world.proc.sandbox import support
-    from cluster._world.proc.volumes import servers
+    from cluster.proc.network import seccomp
+    from cluster.proc.sandbox import support
+    from cluster.proc.volumes import servers
 
     # The kernel has given /proc/self to root, and a fork of this process could not write its own uid_map.
     ctypes.CDLL(None).prctl(_PR_SET_DUMPABLE, ctypes.c_ulong(1))
@@ -120,7 +120,7 @@ def _after_change_of_user():
 
 @cache
 def _enter_own_mounts():
-    from cluster._world.proc.sandbox import kernel
+    from cluster.proc.sandbox import kernel
 
     kernel.unshare(kernel.NEW_MOUNTS)
     kernel.make_mounts_private()
@@ -138,7 +138,7 @@ def _open_the_way(covers):
     closed = sorted({each.resolve() for each in way if each.is_dir() and not each.stat().st_mode & 0o001})
     if not closed:
         return
-    from cluster._world.proc.sandbox import kernel
+    from cluster.proc.sandbox import kernel
 
     _enter_own_mounts()
     covers.callback(os.chdir, Path.cwd())  # it may be a folder below a cover

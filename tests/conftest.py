@@ -14,9 +14,10 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, given, settings, strategies
 
-from cluster._base import compiled, state_search
-from cluster._entrances.cli.command_server import client as command_client
-from cluster._world.proc.platform import can_fork_safely
+from capstan.cli.command_server import client as command_client
+from cluster.base import compiled
+from cluster.base.files import state_search
+from cluster.proc.platform import can_fork_safely
 from tests import examples, lanes
 
 pytest_plugins = [
@@ -140,7 +141,7 @@ def forked_clusters(ordinary_account: None) -> Generator[None]:
     if not can_fork_safely():
         yield
         return
-    from cluster._world.proc.supervisor import prefork
+    from cluster.supervisor import prefork
     from tests.proc.command_server import forking_clusters, server
 
     with pytest.MonkeyPatch.context() as patch:

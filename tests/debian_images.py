@@ -39,10 +39,10 @@ from pathlib import Path
 
 import pytest
 
-from cluster._containers.images.load import load
-from cluster._containers.images.oci import this_platform
-from cluster._containers.images.reference import Reference
-from cluster._containers.images.registry import REGISTRY, Registry
+from nodes.images.load import load
+from nodes.images.oci import this_platform
+from nodes.images.reference import Reference
+from nodes.images.registry import REGISTRY, Registry
 
 NAMES = {name: f"{name}:debian" for name in ("busybox", "nginx", "redis", "postgres")}
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"

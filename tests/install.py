@@ -10,7 +10,7 @@ import launch
 
 if __name__ == "__main__":
     launch._leave_old_python("-m", "tests.install")
-    from cluster._entrances.cli.startup.installer import Environment, errors_as_exit
+    from capstan.cli.startup.installer import Environment, errors_as_exit
 
     with errors_as_exit():
         Environment(Path(launch._VENV)).install(*sys.argv[1:], pip_options=("--constraint", "tests/constraints.txt"))

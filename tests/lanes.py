@@ -10,7 +10,7 @@ ROOT = Path(__file__).resolve().parents[1]
 DURATIONS = ROOT / "tests/durations.txt"
 LANES = ("plain", "pure", "proc")
 
-PLAIN = ("tests/cluster/course/labs/", "tests/store/bugs/", "tests/store/raft/test_bugs.py")
+PLAIN = ("tests/capstan/course/labs/", "tests/store/bugs/", "tests/store/raft/test_bugs.py")
 """These patch or extend the cores, like single tests that are marked `plain`."""
 CORE = (
     "tests/store/test_",
@@ -20,8 +20,8 @@ CORE = (
     "tests/sim/test_drift",
     "tests/sim/test_killed",
     "tests/sim/test_world",
-    "tests/cluster/world/test_rpc",
-    "tests/cluster/world/test_wire",
+    "tests/cluster/bus/test_rpc",
+    "tests/cluster/bus/test_wire",
 )
 """These test the cores, and so run on plain and on compiled ones. `make coverage` runs raft's tests on plain ones."""
 COMPILED_ONLY = (

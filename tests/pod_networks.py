@@ -8,7 +8,7 @@ from contextlib import nullcontext
 
 import pytest
 
-from cluster._base.address_plan import POD_NETWORKS, PRIVATE, AddressPlan
+from cluster.config.address_plan import POD_NETWORKS, PRIVATE, AddressPlan
 
 
 class PodNetwork:
@@ -26,7 +26,7 @@ class PodNetwork:
 def inside_own_network(is_wanted=True):
     if not is_wanted:
         return nullcontext()
-    from cluster._world.proc.netns.support import unavailable
+    from cluster.proc.netns.support import unavailable
     from tests.proc.own_network import inside
 
     if why := unavailable():

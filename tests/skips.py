@@ -11,8 +11,7 @@ import pytest
 VARIABLE = "CAPSTAN_REFUSE_SKIPS"
 ALLOWED = {
     # Jepsen's histories are the work of others, so the repository does not have them.
-    "tests/cluster/experiments/checkers/linearizability/test_search.py"
-    "::test_recorded_histories_have_their_known_results": (
+    "tests/capstan/checkers/linearizability/test_search.py::test_recorded_histories_have_their_known_results": (
         "CAPSTAN_ETCD_HISTORIES names no folder of recorded histories"
     ),
 }

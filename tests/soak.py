@@ -14,7 +14,7 @@ from collections import Counter, defaultdict
 from contextlib import suppress
 from typing import NamedTuple
 
-from cluster._base import compiled
+from cluster.base import compiled
 from tests import lanes
 from tests.soak_batch import FAILED, PASSED, SKIPPED, STOP
 

@@ -8,11 +8,11 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO
 
-from cluster._world.proc.platform.endpoints import bus_ports, claim_endpoint
-from cluster._world.proc.supervisor.registry import default_address
+from cluster.proc.platform.endpoints import bus_ports, claim_endpoint
+from cluster.supervisor.registry import default_address
 
 NUMBERS = (*range(1, 20), *range(220, 255))
-"""Clusters that choose their subnet by themselves take others: `cluster._library.spec.subnets.free_subnet`."""
+"""Clusters that choose their subnet by themselves take others: `capstan.lifecycle.options.subnets.free_subnet`."""
 
 
 def _claim() -> tuple[int, IO[str]]:

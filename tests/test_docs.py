@@ -10,16 +10,16 @@ from pathlib import Path
 import click
 import pytest
 
-from cluster._entrances.cli.main import cli, main
-from cluster._entrances.cli.reference import page
-from cluster._library.spec.option_names import shown_names
+from capstan.cli.main import cli, main
+from capstan.cli.reference import page
+from capstan.lifecycle.options.option_names import shown_names
 
 ROOT = Path(__file__).resolve().parents[1]
 DOCS = ROOT / "docs"
 PAGES = sorted([ROOT / "CHANGELOG.md", ROOT / "README.md", *DOCS.rglob("*.md")])
 README = (ROOT / "README.md").read_text()
 LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)]*))?\)")
-FILE = re.compile(r"`((?:cluster|nodes|store|tests|scenarios|docs|bench)/[\w./-]*\w)`")
+FILE = re.compile(r"`((?:capstan|cluster|nodes|store|tests|scenarios|docs|bench)/[\w./-]*\w)`")
 MANUAL = re.compile(r"(docs/[\w/-]+\.md)(?:#([\w-]+))?")
 
 
@@ -89,10 +89,10 @@ def test_the_site_builds_with_every_page_link_and_a_search(tmp_path):
 
 def test_the_site_has_the_colours_and_the_logo_of_the_live_page():
     ours = re.findall(r"--\w+: #\w+;", (DOCS / "theme/manual.css").read_text())
-    theirs = re.findall(r"--\w+: #\w+;", (ROOT / "cluster/_experiments/report/assets/theme.css").read_text())
+    theirs = re.findall(r"--\w+: #\w+;", (ROOT / "capstan/report/assets/theme.css").read_text())
     assert ours
     assert ours == [colour for colour in theirs if colour.partition(":")[0] in {c.partition(":")[0] for c in ours}]
-    assert (DOCS / "theme/icon.svg").read_text() == (ROOT / "cluster/_entrances/ui/assets/icon.svg").read_text()
+    assert (DOCS / "theme/icon.svg").read_text() == (ROOT / "capstan/ui/assets/icon.svg").read_text()
 
 
 def test_the_readme_gives_the_agreement_of_two_real_runs():

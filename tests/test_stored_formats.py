@@ -9,58 +9,58 @@ from pathlib import Path
 import msgpack
 import pytest
 
-from cluster._base.config import ClusterSpec
-from cluster._base.errors import UsageError
-from cluster._base.formats import check_format
-from cluster._course.labs import handout
-from cluster._course.labs.definition import load_lab, shipped_lab
-from cluster._course.labs.submission import read_submission
-from cluster._entrances.gym import state as gym
-from cluster._entrances.gym.round import Round
-from cluster._experiments.execution import run_directory
-from cluster._experiments.execution.crash_states import bundle
-from cluster._library.connection.cluster_folder import load_spec, save_spec
-from cluster._library.doctor.examine import examine
-from cluster._library.lifecycle import boot
-from cluster._library.storage import backup
-from cluster._world.proc.layout import Layout
-from nodes._runtime.programs.look_alike import StartError
-from nodes._runtime.programs.redis_file import NAME, KeyFile
-from nodes._runtime.programs.redis_options import Options
-from nodes._runtime.programs.sql_folder import FORMAT_FILE, Product, Setup, open_folder
+from capstan.backups import backup
+from capstan.connection.cluster_folder import load_spec, save_spec
+from capstan.course.labs import handout
+from capstan.course.labs.definition import load_lab, shipped_lab
+from capstan.course.labs.submission import read_submission
+from capstan.crash_states import bundle
+from capstan.doctor.examine import examine
+from capstan.execution.recording import run_directory
+from capstan.gym import state as gym
+from capstan.gym.round import Round
+from capstan.lifecycle import boot
+from cluster.base.errors import UsageError
+from cluster.base.files.formats import check_format
+from cluster.config.spec import ClusterSpec
+from cluster.proc.layout import Layout
+from nodes.runtime.programs.look_alike import StartError
+from nodes.runtime.programs.redis_file import NAME, KeyFile
+from nodes.runtime.programs.redis_options import Options
+from nodes.runtime.programs.sql_folder import FORMAT_FILE, Product, Setup, open_folder
 from store.backup import BackupHead, write_backup
 from store.server.state_machine import StateMachine
 
 ROOT = Path(__file__).resolve().parents[1]
 MODULES = {
-    "cluster folder": "cluster._world.proc.layout",
+    "cluster folder": "cluster.proc.layout",
     "write-ahead log": "store.wal.format",
     "snapshot": "store.snapshot.format",
     "store state": "store.snapshot.state",
     "backup": "store.backup",
-    "data of the built-in redis": "nodes._runtime.programs.redis_file",
-    "data of the built-in mysql and postgres": "nodes._runtime.programs.sql_folder",
-    "image store": "cluster._containers.images.registry",
-    "gym round": "cluster._entrances.gym.state",
-    "run folder": "cluster._experiments.execution.run_directory",
-    "verdict": "cluster._experiments.report.verdict",
-    "answer of survive": "cluster._survive.report.result",
-    "`survive.yaml`": "cluster._survive.command.settings",
-    "answer of `cap -f`": "cluster._survive.cuts.json_data",
-    "hunt on real containers": "cluster._library.real_hunt.folder",
-    "sweep folder": "cluster._library.experiments.sweep_folder",
-    "sweep file": "cluster._library.experiments.sweep_file",
-    "bundle of a crash state": "cluster._experiments.execution.crash_states.bundle",
-    "history in JSON lines": "cluster._experiments.history.record",
-    "history in msgpack": "cluster._experiments.history.msgpack_format",
-    "scenario": "cluster._experiments.scenario.sections",
-    "link to a moment": "cluster._entrances.browser.moments",
-    "lab": "cluster._course.labs.definition",
-    "lab of scenarios": "cluster._course.labs.scenarios.fields",
-    "student's folder": "cluster._course.labs.submission",
-    "rubric `safety`": "cluster._course.labs.rubrics",
+    "data of the built-in redis": "nodes.runtime.programs.redis_file",
+    "data of the built-in mysql and postgres": "nodes.runtime.programs.sql_folder",
+    "image store": "nodes.images.registry",
+    "gym round": "capstan.gym.state",
+    "run folder": "capstan.execution.recording.run_directory",
+    "verdict": "capstan.report.verdict",
+    "answer of survive": "capstan.survival.report.result",
+    "`survive.yaml`": "capstan.survival.command.settings",
+    "answer of `cap -f`": "capstan.survival.cuts.json_data",
+    "hunt on real containers": "capstan.hunt.real.folder",
+    "sweep folder": "capstan.sweeps.folder",
+    "sweep file": "capstan.sweeps.file",
+    "bundle of a crash state": "capstan.crash_states.bundle",
+    "history in JSON lines": "capstan.history.record",
+    "history in msgpack": "capstan.history.msgpack_format",
+    "scenario": "capstan.scenario.sections",
+    "link to a moment": "capstan.browser.moments",
+    "lab": "capstan.course.labs.definition",
+    "lab of scenarios": "capstan.course.labs.scenarios.fields",
+    "student's folder": "capstan.course.labs.submission",
+    "rubric `safety`": "capstan.course.labs.rubrics",
 }
-NOT_STORED = {"cluster._world.wire"}
+NOT_STORED = {"cluster.bus.wire"}
 NEWER = "has format 2, and this Capstan reads formats up to 1; it is left as it is: use a newer Capstan"
 
 
@@ -71,7 +71,7 @@ def test_the_table_of_the_manual_has_every_version_that_the_code_has():
     listed = {MODULES[name]: version for name, version in re.findall(r"(?m)^\| (.+?) \| (\d+) \|", section)}
     constants = [
         (".".join(file.relative_to(ROOT).with_suffix("").parts), version)
-        for package in ("cluster", "store", "nodes")
+        for package in ("capstan", "cluster", "store", "nodes")
         for file in (ROOT / package).rglob("*.py")
         for version in re.findall(r"(?m)^\w*(?:FORMAT|VERSION) = (\d+)$", file.read_text())
     ]

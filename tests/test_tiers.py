@@ -6,7 +6,7 @@ import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
-from cluster._base.libraries import clone_project
+from cluster.base.libraries import clone_project
 from tests.lanes import ROOT
 from tests.test_lanes import project as project
 from tests.test_lanes import python
@@ -85,7 +85,7 @@ def test_a_marker_that_would_not_do_what_it_says_stops_the_run(text, said, proje
 def test_the_promises_are_in_make_test_and_no_shipped_scenario_waits_for_the_soak():
     shipped = "a_shipped_scenario_has_its_expected_outcome"
     files = "proc/test_tour proc/test_readme proc/test_getting_started test_docs scenarios/test_shipped_scenarios"
-    paths = [f"tests/{file}.py" for file in [*files.split(), "test_architecture", "fidelity/test_simulator"]]
+    paths = [f"tests/{file}.py" for file in [*files.split(), "architecture/test_layers", "fidelity/test_simulator"]]
     scenarios = "minority-with-leader split-brain master-lost node-lost-during-rollout daemonset-flapping-node"
     assert set(collected(ROOT, "--tier", "fast", *paths)) >= {
         "all_expectations_hold_on_real_processes_and_a_second_tour_does_not_disturb_them",

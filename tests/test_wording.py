@@ -15,14 +15,13 @@ REFUSED = re.compile(
 )
 PERSON = re.compile(r"\b(user|users|people|reader|readers) who\b")
 ALLOWED: dict[str, str] = {
-    "cluster/_entrances/cli/zoo.py: *": "fields of its JSON",
-    'cluster/_experiments/execution/workloads/objects.py: record["told"] = received': "a key in stored journals",
-    'cluster/_experiments/checkers/kubernetes/api_watches.py: for revision, type, key in data["told"]:': "the same key",
-    "cluster/_experiments/checkers/kubernetes/api_watches.py: "
+    "capstan/cli/experiments/zoo.py: *": "fields of its JSON",
+    'capstan/workloads/objects.py: record["told"] = received': "a key in stored journals",
+    'capstan/checkers/kubernetes/api_watches.py: for revision, type, key in data["told"]:': "the same key",
+    "capstan/checkers/kubernetes/api_watches.py: "
     "told: [[resourceVersion, type, namespace/name], ...]} with all that "
     "one watch delivered after `since`, bookmarks": "the same key",
-    "cluster/_entrances/cli/secrets.py: "
-    'data = {"key": name, "told": reloaded, "silent": silent, "resealed": resealed}': (
+    'capstan/cli/cluster/secrets.py: data = {"key": name, "told": reloaded, "silent": silent, "resealed": resealed}': (
         "a field of the JSON that `secrets rotate` prints"
     ),
     'docs/contributing/testing.md: make fidelity SEED=7 ARGS="--sections stories --drawn 5"     '
@@ -30,6 +29,7 @@ ALLOWED: dict[str, str] = {
     # "path: text of the line that may stand": why
 }
 FOLDERS = (
+    "capstan",
     "cluster",
     "nodes",
     "store",

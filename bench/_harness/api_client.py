@@ -11,7 +11,7 @@ from contextlib import ExitStack
 
 from bench._harness.api_loads import Batch, Timing
 from bench.api_load import CHUNKED, HEAD_END, LAST_CHUNK, LENGTH, ServerAddress
-from cluster._base.errors import UsageError
+from cluster.base.errors import UsageError
 
 PATIENCE = 240.0
 """Seconds without any answer after which the client gives up."""

@@ -22,10 +22,10 @@ from bench.api_load import ServerAddress
 from bench.boot import NAME, launch
 from bench.processes import cpu
 from bench.rows import Row, against, missing
-from cluster._base.addresses import API_PORT, BALANCER, machine_ip
-from cluster._base.errors import UsageError
-from cluster._library.connection import cluster_folder
-from cluster._library.lifecycle.certificates import ADMIN, PKI
+from capstan.connection import cluster_folder
+from capstan.lifecycle.certificates import ADMIN, PKI
+from cluster.base.errors import UsageError
+from cluster.config.addresses import API_PORT, BALANCER, machine_ip
 
 LIGHT, GO, COMPONENT = CLIENTS = ("light", "go", "component")
 """The clients: one that costs as little as possible, Go's with HTTP/1.1, and Go's as Kubernetes' programs set it up."""

@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from typing import Any
 
-from cluster._base.protobuf import message_field, varint
-from cluster._kubernetes.api.wire import messages
-from cluster._kubernetes.api.wire.messages import MessageField
+from cluster.api.wire import messages
+from cluster.api.wire.messages import MessageField
+from cluster.base.protobuf import message_field, varint
 
 
 def encode(obj: Mapping[str, Any]) -> bytes:

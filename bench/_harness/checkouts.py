@@ -5,7 +5,7 @@ import os
 from pathlib import Path
 
 from bench.boot import LAUNCH
-from cluster._base.errors import UsageError
+from cluster.base.errors import UsageError
 
 PEER = "CAPSTAN_PEER"
 

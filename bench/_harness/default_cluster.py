@@ -8,8 +8,8 @@ from pathlib import Path
 
 from bench._harness.checkouts import checkouts
 from bench.rows import Row, against, row
-from cluster._base import compiled
-from cluster._base.errors import UsageError
+from cluster.base import compiled
+from cluster.base.errors import UsageError
 
 IDLE_SECONDS, FAULT_SECONDS = 30.0, 20.0
 HUNT_RUNS = 8

@@ -28,8 +28,8 @@ def failover(idle_seconds: float, fault_seconds: float) -> dict[str, float]:
 
 def hunt(runs: float) -> dict[str, float]:
     """Draws, simulates and judges the first seeds, as a worker of a hunt does."""
-    from cluster._experiments.campaign.scenario_job import simulate_and_judge
-    from cluster._experiments.scenario import files
+    from capstan.campaign.scenario_job import simulate_and_judge
+    from capstan.scenario import files
 
     scenario = files.load("hunt/cluster")
     began = time.process_time()

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from random import Random
 
-from cluster._kubernetes.api.meta import Object
+from cluster.api.meta import Object
 
 _PORT = 8080
 

@@ -13,7 +13,7 @@ from typing import Any
 from bench._harness.api_client import PATIENCE
 from bench._harness.api_loads import MARK, Batch, Request, Timing
 from bench.api_load import ServerAddress
-from cluster._base.errors import UsageError
+from cluster.base.errors import UsageError
 
 
 def missing() -> str:

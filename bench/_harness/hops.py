@@ -16,11 +16,11 @@ from bench.rows import Options, Row, row
 from bench.store_cluster import OwnCluster
 from bench.store_load import runner
 from bench.store_workload import VALUE
-from cluster._base.state_folder import BENCH_STORE, make_output_folder
-from cluster._base.state_search import STATE
-from cluster._world.journal import DELIVER, SEND, Record
-from cluster._world.proc.journal import read_all
-from cluster._world.proc.layout import Layout
+from cluster.base.files.state_folder import BENCH_STORE, make_output_folder
+from cluster.base.files.state_search import STATE
+from cluster.journal.records import DELIVER, SEND, Record
+from cluster.proc.journal import read_all
+from cluster.proc.layout import Layout
 
 _PUTS = 1000
 _CLIENT, _LEADER, _FOLLOWER = "client", "leader", "follower"

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from bench.processes import cpu
-from cluster._world.proc.supervisor.os_process import descendants, parent_of
+from cluster.supervisor.os_process import descendants, parent_of
 
 
 class IdleCost(NamedTuple):

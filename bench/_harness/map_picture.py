@@ -9,7 +9,7 @@ from pathlib import Path
 import capstan
 from bench import ui
 from bench._harness.standing_cluster import WEB
-from cluster._experiments.scenario.parse_context import SHIPPED
+from capstan.scenario.parse_context import SHIPPED
 
 _MAP = "document.querySelector('.map').getBoundingClientRect().toJSON()"
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from random import Random
 from typing import Any
 
-from cluster._experiments.history.record import FINAL_MODE, NEVER, DatatypeKind, Kind, Operation, Outcome
+from capstan.history.record import FINAL_MODE, NEVER, DatatypeKind, Kind, Operation, Outcome
 
 CLIENTS = 5
 Request = tuple[Kind | DatatypeKind, str, Any]

@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from bench import processes
-from cluster._base.errors import UsageError
-from cluster._world.proc.supervisor.os_process import adopt_orphans
+from cluster.base.errors import UsageError
+from cluster.supervisor.os_process import adopt_orphans
 
 _SAMPLE_EVERY = 0.25
 _DAEMONS_END_WITHIN = 120.0

@@ -9,7 +9,7 @@ import tarfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from cluster._containers.images.oci import this_platform
+from nodes.images.oci import this_platform
 
 MOUNT_POINTS = ("dev", "proc", "tmp")
 """Empty folders that the image needs as mount points, because bubblewrap cannot make them in a read-only root."""

@@ -15,9 +15,9 @@ import capstan
 from bench import ui
 from bench.processes import cpu, memory
 from bench.rows import Row, against, row
-from cluster._base import compiled
-from cluster._library.simulation.server.checkpoints import INTERVAL, KEPT
-from cluster._world.proc.supervisor.os_process import descendants
+from capstan.simulation.server.checkpoints import INTERVAL, KEPT
+from cluster.base import compiled
+from cluster.supervisor.os_process import descendants
 
 FAILOVER_SECONDS, IDLE_SECONDS, DAY_HOURS = 420.0, 30.0, 24
 WEB = """

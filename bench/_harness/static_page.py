@@ -108,7 +108,7 @@ def _choices_and_undos(browser: Browser) -> tuple[float, float]:
 
 
 def rows(rounds: int) -> list[Row]:
-    from cluster._entrances.browser.site import fetch_pyodide, write_site
+    from capstan.browser.site import fetch_pyodide, write_site
 
     firsts, empties, sizes, speeds, clicks = [], [], [], [], []
     steered = []

@@ -13,10 +13,10 @@ from bench._harness.tutorial import MANIFESTS, build_images
 from bench.boot import LAUNCH
 from bench.rows import Row, against, missing, row
 from bench.samples import ratios
-from cluster._base import compiled
-from cluster._base.errors import UsageError
-from cluster._survive.application.yaml_files import to_yaml
-from cluster._world.proc.sandbox import support
+from capstan.survival.application.yaml_files import to_yaml
+from cluster.base import compiled
+from cluster.base.errors import UsageError
+from cluster.proc.sandbox import support
 
 _SIZES = {f"cpu-{size}": size for size in (3, 10, 30, 100)}
 PARTS = (*_SIZES, "cpu-containers")

@@ -13,8 +13,8 @@ from pathlib import Path
 
 from bench.boot import LAUNCH
 from bench.rows import Row, number
-from cluster._base import compiled
-from cluster._base.errors import UsageError
+from cluster.base import compiled
+from cluster.base.errors import UsageError
 
 BEGIN, END = "<!-- figures -->", "<!-- end -->"
 UNITS = {"/s": "per s", "1/s": "per s"}

@@ -11,7 +11,7 @@ from typing import Any
 
 from bench.store_clients import TIMEOUT, Clients
 from bench.store_workload import EVENTS, PREFIX, VALUE, events_in
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 from store.engines.etcd import messages
 from store.engines.etcd.channel import Channel, Duplex, dial
 from store.engines.etcd.endpoints import endpoint

@@ -8,9 +8,9 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from cluster._base.errors import StatusError
-from cluster._kubernetes.client.client import Client
-from cluster._world.decisions.values import Decision
+from cluster.base.errors import StatusError
+from cluster.client.client import Client
+from cluster.journal.decisions.values import Decision
 
 Object = dict[str, Any]
 

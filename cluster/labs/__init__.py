@@ -1,1 +1,1 @@
-"""The public part of the course: `raft`, which students import. The grader is in `cluster._course.labs`."""
+"""The public part of the course: `raft`, which students import. The grader is in `capstan.course.labs`."""

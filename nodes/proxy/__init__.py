@@ -1,1 +1,4 @@
-"""The public part of kube-proxy: `table`, from which the lab on Services imports. The rest is in `nodes._proxy`."""
+"""kube-proxy: makes a table of rules from Services and EndpointSlices, and programs the data path with it.
+
+The table itself is public, in `nodes.proxy.table`, because a lab imports from it.
+"""

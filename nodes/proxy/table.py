@@ -8,8 +8,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import astuple, dataclass, field, replace
 from typing import Any
 
-from cluster._base.address_plan import is_private
-from cluster._kubernetes.api import meta, own_metadata, views
+from cluster.api import meta, views
+from cluster.api.validation import own_metadata
+from cluster.config.address_plan import is_private
 
 Object = Mapping[str, Any]
 

@@ -5,7 +5,7 @@
 
 A membership change without an answer may have happened: the client looks at the members, and tries again if it has not.
 A leader lists a change as soon as it is in its log, so the client also waits until that leader has committed it.
-Processes and files are the caller's part (cluster/_entrances/cli/store).
+Processes and files are the caller's part (capstan/cli/store).
 """
 
 import asyncio
@@ -13,9 +13,9 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-from cluster._base.errors import StatusError
-from cluster._world.host import Address
-from cluster._world.rpc import Rpc
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.world.host import Address
 from store.backup import BackupHead
 from store.client.router import Router
 

@@ -14,9 +14,9 @@ from collections.abc import Sequence
 from types import TracebackType
 from typing import Any, NamedTuple
 
-from cluster._base.errors import StatusError
-from cluster._world.host import Address, Host
-from cluster._world.rpc import Rpc, Stream
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc, Stream
+from cluster.world.host import Address, Host
 from store.client import requests
 from store.client.router import MemberStatus, Router
 from store.mvcc import rows

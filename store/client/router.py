@@ -17,11 +17,11 @@ from collections.abc import Sequence
 from math import inf
 from typing import Any, NamedTuple
 
-from cluster._base.backoff import Backoff
-from cluster._base.errors import StatusError
-from cluster._world.decisions.failed_requests import FailedRequests, symptom_of
-from cluster._world.host import Address
-from cluster._world.rpc import Rpc
+from cluster.base.backoff import Backoff
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.journal.decisions.failed_requests import FailedRequests, symptom_of
+from cluster.world.host import Address
 
 READ_ATTEMPT = 0.25
 """Seconds after which a read is tried on another member."""

@@ -10,12 +10,12 @@ from importlib.machinery import ModuleSpec
 from types import TracebackType
 from typing import Any, Protocol
 
-from cluster._base import libraries
-from cluster._base.config import REPAIRED_RAFTOS, Etcd, Timing
-from cluster._base.errors import UsageError
-from cluster._base.program import command_line
-from cluster._world.host import Address
-from cluster._world.rpc import Rpc
+from cluster.base import libraries
+from cluster.base.errors import UsageError
+from cluster.base.program import command_line
+from cluster.bus.rpc import Rpc
+from cluster.config.spec import REPAIRED_RAFTOS, Etcd, Timing
+from cluster.world.host import Address
 from store.client.client import Conflicts, MemberStatus, StoreClient
 from store.mvcc.values import Compare, Op, RangeResult, TxnResult, WatchBatch
 
@@ -137,7 +137,7 @@ class Engine(Protocol):
 
     @property
     def profile(self) -> str:
-        """The fastest timing profile (`cluster._base.config.PROFILES`) whose rate of writes the engine can handle."""
+        """The fastest timing profile (`cluster.config.spec.PROFILES`) whose rate of writes the engine can handle."""
 
     def config(self, members: Sequence[Address], timing: Timing) -> Mapping[str, Any]: ...
 
@@ -259,10 +259,10 @@ class RaftosEngine(SelfMaintained):
 
 @dataclass(frozen=True, slots=True)
 class _RepairedRaftosEngine(RaftEngine):
-    """The package raftos with the repairs of store/_raftos, under Capstan's own key space."""
+    """The package raftos with the repairs of store/engines/raftos_repaired, under Capstan's own key space."""
 
     name: str = REPAIRED_RAFTOS
-    target: str = "store._raftos.member:run"
+    target: str = "store.engines.raftos_repaired.member:run"
 
     def config(self, members: Sequence[Address], timing: Timing) -> Mapping[str, Any]:
         """The election timeout of raftos does not grow on a busy machine, so it begins longer."""

@@ -5,7 +5,7 @@ The leader decides when a lease has expired (`lessor.py`), and revokes it throug
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 
 MAX_TTL = 9_000_000_000
 """Seconds (etcd: MaxLeaseTTL)."""

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from heapq import heapify, heappop, heappush
 from math import inf
 
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 
 MOST = 1000
 """Most leases that `expired` returns at once (etcd: leaseRevokeRate)."""

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from sortedcontainers import SortedList
 
-from cluster._base.errors import InvariantViolation, StatusError
+from cluster.base.errors import InvariantViolation, StatusError
 from store.mvcc import rows, transactions
 from store.mvcc.history import SEGMENT, History
 from store.mvcc.leases import Leases

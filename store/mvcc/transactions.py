@@ -10,7 +10,7 @@ from itertools import combinations
 from operator import eq, gt, itemgetter, lt, ne
 from typing import TYPE_CHECKING, Any
 
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 from store.mvcc.rows import DELETE, IGNORE_LEASE, IGNORE_VALUE, PREV, PUT, RANGE, TXN, KeyRow, Row
 from store.mvcc.values import UNBOUNDED
 

@@ -7,7 +7,7 @@ entry that removes them without knowing that it is committed, and elect a second
 
 from collections.abc import Callable, Sequence
 
-from cluster._base.errors import InvariantViolation
+from cluster.base.errors import InvariantViolation
 from store.raft.messages import CONFIGURATION, Configuration, Entry
 
 

@@ -7,7 +7,7 @@ after its first commit, and neither does a campaign that fails as the one before
 from functools import cache
 from typing import Any
 
-from cluster._world.decisions.values import Decision, Earlier, Silence, Started, Trigger
+from cluster.journal.decisions.values import Decision, Earlier, Silence, Started, Trigger
 from store.raft.messages import Append, InstallSnapshot, Message, PreVote, TimeoutNow, Vote
 from store.raft.state import FOLLOWER, LEADER, Role, State
 

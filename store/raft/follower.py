@@ -4,7 +4,7 @@ A reply that says that entries are here goes to the outbox, which waits until th
 at once.
 """
 
-from cluster._base.errors import InvariantViolation
+from cluster.base.errors import InvariantViolation
 from store.raft import decisions
 from store.raft.messages import Append, AppendReply, InstallSnapshot, SnapshotMeta, SnapshotReply
 from store.raft.state import LEADER, Incoming, State

@@ -8,7 +8,7 @@ of it.
 from collections.abc import Sequence
 from math import inf
 
-from cluster._base.errors import InvariantViolation
+from cluster.base.errors import InvariantViolation
 from store.raft import confchange, decisions
 from store.raft.confchange import ChangeRefusedError
 from store.raft.messages import (

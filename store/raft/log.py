@@ -11,7 +11,7 @@ from collections import deque
 from collections.abc import Sequence
 from operator import attrgetter
 
-from cluster._base.errors import InvariantViolation
+from cluster.base.errors import InvariantViolation
 from store.raft.messages import Entry, SnapshotMeta
 
 _TERM = attrgetter("term")

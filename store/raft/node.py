@@ -23,8 +23,8 @@ from typing import Any
 
 from mypy_extensions import mypyc_attr
 
-from cluster._base.errors import InvariantViolation
-from cluster._world.decisions.values import Decision
+from cluster.base.errors import InvariantViolation
+from cluster.journal.decisions.values import Decision
 from store.raft import confchange, decisions, election, follower
 from store.raft import leader as raft_leader
 from store.raft.confchange import ChangeRefusedError, Configurations

@@ -7,7 +7,7 @@ from math import inf
 from random import Random
 from typing import Final
 
-from cluster._world.decisions.values import Decision, Earlier, Started, Trigger
+from cluster.journal.decisions.values import Decision, Earlier, Started, Trigger
 from store.raft.adaptive_timeout import AdaptiveTimeout
 from store.raft.confchange import Configurations
 from store.raft.config import Config

@@ -25,12 +25,11 @@ from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
 from typing import Any
 
-from cluster._base.errors import StatusError
-from cluster._world.host import Host
-from cluster._world.program_exit import TERMINATE
-from cluster._world.retransmission import Connections
-from cluster._world.rpc import Request, Responder, Rpc
-from store._slow_disk.delays import DiskDelays
+from cluster.base.errors import StatusError
+from cluster.bus.retransmission import Connections
+from cluster.bus.rpc import Request, Responder, Rpc
+from cluster.world.host import Host
+from cluster.world.program_exit import TERMINATE
 from store.backup import BackupHead, write_backup
 from store.config import Config
 from store.raft import confchange
@@ -41,6 +40,7 @@ from store.server.interface import RaftMember
 from store.server.state_machine import StateMachine
 from store.server.storage import Storage
 from store.server.trace import term_starts
+from store.slow_disk.delays import DiskDelays
 
 REMEMBERED = 1000
 """The latest requests, by which second copies are recognized."""

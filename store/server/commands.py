@@ -37,7 +37,7 @@ written since it was read; else, with `read`, it returns the key as it is now. s
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 from store.mvcc.leases import MAX_TTL
 from store.mvcc.rows import COUNT_ONLY, DELETE, IGNORE_LEASE, IGNORE_VALUE, KEYS_ONLY, PREV, PUT, RANGE, TXN
 from store.mvcc.transactions import RELATIONS, TARGETS, check_branches, check_compares

@@ -4,8 +4,8 @@ remedy in the message."""
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from cluster._base.errors import HaltError
-from cluster._world.host import Host
+from cluster.base.errors import HaltError
+from cluster.world.host import Host
 from store.raft.messages import Refused
 
 

@@ -1,16 +1,16 @@
 """The key space as an rpc service: writes, range reads, leases and hash.
 
 Each request is checked here, and a write is proposed as it came: nothing behind this checks it again. The requests that
-a host makes in one turn of its loop arrive, and are answered, as one message (cluster/_world/rpc_batching.py).
+a host makes in one turn of its loop arrive, and are answered, as one message (cluster/bus/rpc_batching.py).
 """
 
 import asyncio
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from cluster._base.errors import StatusError
-from cluster._world.rpc import Request, Rpc
-from cluster._world.rpc_batching import RequestBatch, packed_size
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Request, Rpc
+from cluster.bus.rpc_batching import RequestBatch, packed_size
 from store.config import Config
 from store.mvcc.rows import PUT
 from store.server import commands

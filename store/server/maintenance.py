@@ -5,8 +5,8 @@ import asyncio
 from collections.abc import Callable, Sequence
 from math import inf
 
-from cluster._world.decisions.overload import ALARM_CLEARED, ALARM_RAISED, QUOTA
-from cluster._world.decisions.values import Decision
+from cluster.journal.decisions.overload import ALARM_CLEARED, ALARM_RAISED, QUOTA
+from cluster.journal.decisions.values import Decision
 from store.config import Config
 from store.mvcc.lessor import Lessor
 from store.server import commands

@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 
 Operation = list[Any]
 """[code, source, serial, *arguments]: store/server/commands.py."""

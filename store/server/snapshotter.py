@@ -5,7 +5,7 @@ import asyncio
 from collections.abc import Callable, Iterator
 from typing import Protocol
 
-from cluster._world.host import Host
+from cluster.world.host import Host
 from store.config import Config
 from store.raft.messages import Configuration, SnapshotMeta
 from store.server.state_machine import StateMachine

@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from math import inf
 from typing import Any
 
-from cluster._base.errors import StatusError
-from cluster._world.wire import pack
+from cluster.base.errors import StatusError
+from cluster.bus.wire import pack
 from store.mvcc import transactions
 from store.mvcc.leases import Leases
 from store.mvcc.rows import DELETE, PUT, TXN, KeyRow

@@ -8,7 +8,7 @@ never retry a sync.
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from cluster._world.host import Disk
+from cluster.world.host import Disk
 from store.raft.messages import Entry, HardState, SnapshotMeta
 from store.snapshot.files import SnapshotFiles
 from store.wal.format import BATCH, MARK

@@ -3,7 +3,7 @@
 No switch changes anything while all members are up and connected, so that only a fault makes it show.
 """
 
-from cluster._world.host import Host
+from cluster.world.host import Host
 from store.config import Config
 from store.raft.messages import Append, InstallSnapshot, Message, VoteReply
 from store.raft.node import Node

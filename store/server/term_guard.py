@@ -15,7 +15,7 @@ about no term until a leader has taken it in, and then about those from that lea
 
 from typing import Protocol
 
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 from store.raft.node import NotLeaderError, Role
 from store.raft.state import LEADER
 from store.server.sessions import Session

@@ -4,7 +4,7 @@ import asyncio
 from bisect import bisect_left
 from typing import Protocol
 
-from cluster._world.host import Host
+from cluster.world.host import Host
 from store.raft.node import Status
 from store.snapshot.files import SnapshotFiles
 

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Callable
 
-from cluster._world.rpc import Request, Rpc, Sender
+from cluster.bus.rpc import Request, Rpc, Sender
 from store.mvcc.space import compacted_error
 from store.mvcc.watchers import Watcher, Watchers, WatchUpdates, portions
 from store.server.commands import WatchRequest, watch_of

@@ -8,8 +8,8 @@ import asyncio
 from bisect import bisect_right
 from collections.abc import Iterator
 
-from cluster._world.host import Disk
-from cluster._world.wire import pack, unpack
+from cluster.bus.wire import pack, unpack
+from cluster.world.host import Disk
 from store.raft.messages import Configuration, SnapshotMeta
 from store.snapshot.format import Reader, SnapshotError, Writer, snapshot_name
 from store.wal.records import MALFORMED

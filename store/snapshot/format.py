@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from google_crc32c import extend
 
-from cluster._base.errors import HaltError
+from cluster.base.errors import HaltError
 
 FORMAT = 2
 TAIL = 0xFFFFFFFF

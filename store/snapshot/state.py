@@ -7,7 +7,7 @@ of keys), SESSIONS, and END with the number of rows. The same state gives the sa
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from cluster._world.wire import WireError, pack, unpack
+from cluster.bus.wire import WireError, pack, unpack
 from store.mvcc.rows import KeyRow
 from store.mvcc.space import Dump, Space
 from store.server.sessions import SessionRow, Sessions

@@ -34,7 +34,7 @@ from typing import Final, NamedTuple, overload
 from google_crc32c import extend
 from mypy_extensions import mypyc_attr
 
-from cluster._base.errors import HaltError
+from cluster.base.errors import HaltError
 
 HEAD, BATCH, MARK = ord("H"), ord("B"), ord("M")
 """Types of records: the first of a segment; hard state and entries of one `Ready`; a snapshot replaced the log."""

@@ -8,7 +8,7 @@ there or not, so the writer must stop, and never retry a sync.
 from collections.abc import Callable
 from itertools import islice
 
-from cluster._world.host import Disk
+from cluster.world.host import Disk
 from store.wal import format as wal_format
 
 OnRecord = Callable[[str, wal_format.Record], int]

@@ -6,7 +6,7 @@ The log has checked its records before they are decoded here, so what does not d
 from collections.abc import Sequence
 from dataclasses import replace
 
-from cluster._world.wire import WireError, pack, unpack
+from cluster.bus.wire import WireError, pack, unpack
 from store.raft.messages import Configuration, Entry, HardState, SnapshotMeta
 from store.wal.format import MARK, Record, WalError
 

@@ -7,10 +7,10 @@ from bench._harness.api_comparison import Measurement, rows_of
 from bench.api import Rounds
 from bench.boot import NAME
 from bench.rows import Row
-from cluster._base.errors import UsageError
-from cluster._kubernetes.apiserver.rest.serialization import protobuf
+from cluster.apiserver.rest.serialization import protobuf
+from cluster.base.errors import UsageError
 from tests.bench.test_commands import forked_launch
-from tests.cluster.kubernetes.apiserver.rest.serialization.test_protobuf import CONFIG_MAP
+from tests.cluster.apiserver.rest.serialization.test_protobuf import CONFIG_MAP
 from tests.kubernetes_binaries import require_kubernetes
 from tests.proc import harness
 

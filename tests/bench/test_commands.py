@@ -27,9 +27,9 @@ import bench.volumes
 import bench.why
 import bench.workloads
 from bench.boot import NAME
-from cluster._entrances.cli.bench import NAMES
-from cluster._entrances.cli.main import main
-from cluster._world.proc.sandbox import support
+from capstan.cli.bench import NAMES
+from capstan.cli.main import main
+from cluster.proc.sandbox import support
 from tests import debian_images
 from tests.proc import harness
 from tests.subnets import SUBNET

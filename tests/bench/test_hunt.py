@@ -7,8 +7,8 @@ from types import SimpleNamespace
 import pytest
 
 from bench.hunt import SYSTEMS, Search, rows_of
-from cluster._entrances.cli.main import main
-from cluster._experiments.scenario import files
+from capstan.cli.main import main
+from capstan.scenario import files
 from tests.store.bugs import ALL
 from tests.zoo import timed_search
 from tests.zoo.bugs import ALL as ZOO

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from bench.processes import TICK, Window, busy_of, cpu, cpu_of, filesystem, memory, on_disk, size_of, sync_milliseconds
-from cluster._base.errors import UsageError
+from cluster.base.errors import UsageError
 
 MOUNTS = """/dev/vda / ext4 rw 0 0
 tmpfs /tmp tmpfs rw 0 0

@@ -3,7 +3,7 @@
 import pytest
 
 from bench.rows import COLUMNS, against, bars, missing, number, row
-from cluster._entrances.cli.bench import LONG, NAMES
+from capstan.cli.bench import LONG, NAMES
 
 
 def test_the_median_is_held_against_its_bar() -> None:

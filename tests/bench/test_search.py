@@ -6,8 +6,8 @@ import pytest
 
 from bench.rows import Options
 from bench.search import run
-from cluster._base.errors import UsageError
-from cluster._entrances.cli.main import main
+from capstan.cli.main import main
+from cluster.base.errors import UsageError
 
 
 def test_an_unknown_mistake_is_refused():

@@ -76,7 +76,7 @@ def test_the_memory_of_a_whole_command_is_measured(monkeypatch: pytest.MonkeyPat
 def test_a_simulated_run_does_not_load_the_libraries_of_https(tmp_path):
     code = """
 import sys
-from cluster._entrances.cli.main import main
+from capstan.cli.main import main
 assert main(["run", "short.yaml", "--world", "sim"]) == 0
 assert not {"aiohttp", "cryptography", "h2", "jwt"} & set(sys.modules)
 """

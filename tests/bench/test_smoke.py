@@ -20,7 +20,7 @@ from bench.soak import rows_of, soak
 from bench.store import Comparison
 from bench.store_cluster import OwnCluster, agreed, statuses
 from bench.store_workload import KINDS
-from cluster._world.interface import eventually
+from cluster.world.interface import eventually
 from store.client.client import MemberStatus
 from store.engines import ENGINES
 from tests.proc.harness import PATIENCE

@@ -8,7 +8,7 @@ from bench.rows import Options, Row, bars
 from bench.samples import Cell, Cores, Sample
 from bench.store import CLIENTS, PARTS, WATCHERS, cells_of, chosen
 from bench.store_results import ETCD, OURS, TOOL, Results, rows_of
-from cluster._base.errors import UsageError
+from cluster.base.errors import UsageError
 
 PUTS = Cell("puts", 16)
 

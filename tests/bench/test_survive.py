@@ -10,11 +10,11 @@ from bench._harness import checkouts, differing_services, process_tree, survive_
 from bench._harness.table import PARTS
 from bench._harness.tutorial import MANIFESTS
 from bench.rows import bars
-from cluster._entrances.cli.main import main
-from cluster._survive.application.model import Application
-from cluster._survive.sources.reading import Sources
-from cluster._world.proc.sandbox import support
-from tests.cluster.survive.applications import application
+from capstan.cli.main import main
+from capstan.survival.application.model import Application
+from capstan.survival.sources.reading import Sources
+from cluster.proc.sandbox import support
+from tests.capstan.survival.applications import application
 
 
 def measured(monkeypatch, capsys, only):

@@ -9,7 +9,7 @@ from bench import __main__ as command
 from bench import scale
 from bench._harness import table
 from bench.rows import Row, missing
-from cluster._base.errors import UsageError
+from cluster.base.errors import UsageError
 
 ROOT = table.LAUNCH.parent
 KILL = "kill -9 of the leader to the next acknowledged write"

@@ -6,10 +6,10 @@ from collections.abc import Awaitable, Callable, Iterator
 
 import pytest
 
-from cluster._world.interface import World
-from cluster._world.proc.launch import down, launch
-from cluster._world.proc.world import ProcWorld
-from cluster._world.sim.world import SimWorld
+from cluster.proc.launch import down, launch
+from cluster.proc.world import ProcWorld
+from cluster.sim.world import SimWorld
+from cluster.world.interface import World
 from tests.subnets import SUBNET
 
 Scenario = Callable[[World], Awaitable[None]]

@@ -4,8 +4,8 @@ import asyncio
 from dataclasses import dataclass
 from typing import Any
 
-from cluster._world.host import Envelope, Host
-from cluster._world.rpc import Request, Rpc, Sender
+from cluster.bus.rpc import Request, Rpc, Sender
+from cluster.world.host import Envelope, Host
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,11 +5,11 @@ import math
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._world.faults import Corrupt, Delay, Duplicate, Loss, Partition
-from cluster._world.host import Host
-from cluster._world.interface import Spec, World, eventually
-from cluster._world.rpc import Rpc
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.faults.rules import Corrupt, Delay, Duplicate, Loss, Partition
+from cluster.world.host import Host
+from cluster.world.interface import Spec, World, eventually
 from tests.conformance.conftest import Play
 from tests.conformance.probe import Collector
 from tests.proc.harness import PATIENCE

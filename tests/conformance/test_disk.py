@@ -3,9 +3,9 @@
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from cluster._world.faults import DiskFault
-from cluster._world.interface import Spec, World
-from cluster._world.rpc import Rpc
+from cluster.bus.rpc import Rpc
+from cluster.faults.rules import DiskFault
+from cluster.world.interface import Spec, World
 from tests.conformance.conftest import Play
 from tests.proc.harness import PATIENCE
 

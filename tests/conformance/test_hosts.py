@@ -5,10 +5,10 @@ from typing import Any
 
 import pytest
 
-from cluster._base.errors import StatusError, UsageError
-from cluster._world.host import VOLATILE
-from cluster._world.interface import Spec, World, eventually
-from cluster._world.rpc import Rpc
+from cluster.base.errors import StatusError, UsageError
+from cluster.bus.rpc import Rpc
+from cluster.world.host import VOLATILE
+from cluster.world.interface import Spec, World, eventually
 from tests.conformance.conftest import Play
 from tests.proc.harness import PATIENCE
 

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._world.faults import Partition
-from cluster._world.interface import Spec, World
-from cluster._world.rpc import Rpc
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.faults.rules import Partition
+from cluster.world.interface import Spec, World
 from tests.conformance.conftest import Play
 from tests.conformance.probe import Collector
 from tests.proc.harness import PATIENCE

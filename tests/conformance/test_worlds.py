@@ -2,8 +2,8 @@
 
 import pytest
 
-from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
-from cluster._experiments.scenario.actions import ACTIONS
+from capstan.nemesis.actions.registry import ACTION_FUNCTIONS
+from capstan.scenario.actions import ACTIONS
 from tests.conformance.worlds import cases, messages
 from tests.conformance.worlds.comparison import batches, compare
 

@@ -9,19 +9,19 @@ from pathlib import Path
 from urllib.parse import parse_qs
 
 from bench._harness.kubernetes import SERVICE_RANGE
-from cluster._base.config import PROFILES, ClusterSpec
-from cluster._kubernetes.apiserver.auth.attributes import AUTHENTICATED, UserInfo
-from cluster._kubernetes.apiserver.auth.config import AuthConfig
-from cluster._kubernetes.apiserver.component import Apiserver, Config
-from cluster._kubernetes.apiserver.outbound.webhook_calls import unreachable
-from cluster._kubernetes.apiserver.rest.handlers import Handlers
-from cluster._kubernetes.apiserver.rest.http_messages import HttpRequest, StreamingResponse
-from cluster._kubernetes.pki.token_keys import new_signing_key
-from cluster._kubernetes.topology import master_hosts
-from cluster._world.sim import SimWorld
+from cluster.apiserver.auth.attributes import AUTHENTICATED, UserInfo
+from cluster.apiserver.auth.config import AuthConfig
+from cluster.apiserver.component import Apiserver, Config
+from cluster.apiserver.outbound.webhook_calls import unreachable
+from cluster.apiserver.rest.handlers import Handlers
+from cluster.apiserver.rest.http_messages import HttpRequest, StreamingResponse
+from cluster.config.spec import PROFILES, ClusterSpec
+from cluster.pki.token_keys import new_signing_key
+from cluster.sim import SimWorld
+from cluster.topology import master_hosts
 from store import member
 from store.config import Config as StoreConfig
-from tests.cluster.kubernetes.apiserver.rest import gadgets
+from tests.cluster.apiserver.rest import gadgets
 from tests.differential.cases import Answer
 
 ADMIN = UserInfo("kubernetes-admin", ("system:masters", AUTHENTICATED))

@@ -11,9 +11,9 @@ from collections import Counter, defaultdict
 from random import Random
 
 from bench._harness.kubernetes import PATIENCE, missing
-from cluster._kubernetes.api.scheduling.configuration import problems_of, profiles_of
-from cluster._kubernetes.scheduler.explain import Listed, explain, snapshot_of
-from tests.cluster.kubernetes.scheduler import generated
+from cluster.api.scheduling.configuration import problems_of, profiles_of
+from cluster.scheduler.explain import Listed, explain, snapshot_of
+from tests.cluster.scheduler import generated
 from tests.differential.upstream import Kubernetes
 
 PODS, NODES = "/api/v1/namespaces/default/pods", "/api/v1/nodes"

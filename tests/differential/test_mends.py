@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from cluster._kubernetes.api.kinds import KINDS
-from cluster._survive.causes.kinds import CAUSES
-from tests.cluster.survive.test_mends import PATCHED, subject
+from capstan.survival.causes.kinds import CAUSES
+from cluster.api.kinds import KINDS
+from tests.capstan.survival.test_mends import PATCHED, subject
 from tests.differential.upstream import Kubernetes
 from tests.kubernetes_binaries import require_kubernetes
 

@@ -13,8 +13,8 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from cluster._kubernetes.pki.ca import Subject, create_ca, issue_certificate
-from tests.cluster.kubernetes.apiserver.rest.gadgets import (
+from cluster.pki.ca import Subject, create_ca, issue_certificate
+from tests.cluster.apiserver.rest.gadgets import (
     CRD,
     CRDS,
     GROUP,

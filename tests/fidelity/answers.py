@@ -6,7 +6,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from cluster._survive.application.yaml_files import to_yaml
+from capstan.survival.application.yaml_files import to_yaml
 
 _LAUNCHER = Path(__file__).parents[2] / "launch.py"
 

@@ -7,9 +7,9 @@ from contextlib import suppress
 
 import httpx
 
-from cluster._experiments.history.run import ObjectEvent
-from cluster._kubernetes.api import meta
-from cluster._kubernetes.api.kinds import KINDS
+from capstan.history.run import ObjectEvent
+from cluster.api import meta
+from cluster.api.kinds import KINDS
 from tests.fidelity.kubernetes import SERVER
 
 WATCHED = ("Node", "Pod", "Event", "EndpointSlice", "Deployment", "StatefulSet", "DaemonSet")

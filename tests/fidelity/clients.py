@@ -4,9 +4,9 @@ import asyncio
 import socket
 from itertools import cycle
 
-from cluster._survive.application.options import Options
-from cluster._survive.trials.harm import Yardstick, measure
-from cluster._survive.trials.observation import Observation, Request
+from capstan.survival.application.options import Options
+from capstan.survival.trials.harm import Yardstick, measure
+from capstan.survival.trials.observation import Observation, Request
 from tests.fidelity.api import now
 from tests.fidelity.machines import GATEWAY
 

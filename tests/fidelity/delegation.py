@@ -3,7 +3,7 @@
     python -m tests.fidelity.delegation
 
 Run it from a login of an ordinary account, on cgroup v2 with systemd 252 or later. One way needs `sudo` without a
-password. It renews `delegation.json`, which `tests/cluster/world/proc/test_node_resources.py` replays.
+password. It renews `delegation.json`, which `tests/cluster/supervisor/test_node_resources.py` replays.
 """
 
 import json
@@ -12,7 +12,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from cluster._world.proc.supervisor.cpu_limits import systemctl_query
+from cluster.supervisor.containers.cpu_limits import systemctl_query
 
 RECORDED = Path(__file__).with_suffix(".json")
 _USER_SCOPE = ["systemd-run", "--quiet", "--user", "--scope"]

@@ -2,10 +2,10 @@
 
 from dataclasses import dataclass
 
-from cluster._survive.application.placement import HOSTNAME, ZONE
-from cluster._survive.causes.kinds import CAUSES
-from tests.cluster.survive.applications import apart, budget, claim, deployment, obj, service
-from tests.cluster.survive.test_mends import subject
+from capstan.survival.application.placement import HOSTNAME, ZONE
+from capstan.survival.causes.kinds import CAUSES
+from tests.capstan.survival.applications import apart, budget, claim, deployment, obj, service
+from tests.capstan.survival.test_mends import subject
 from tests.fidelity.applications import DISK_CLASS, IMAGE, PORT, SIDECAR_PORT, WORKERS, ZONES, Application, Program
 
 DEPENDENCY_STARTS_IN = 12

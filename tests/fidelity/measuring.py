@@ -14,7 +14,7 @@ import tempfile
 from functools import partial
 from pathlib import Path
 
-from cluster._kubernetes.api import views
+from cluster.api import views
 from tests.fidelity import kubernetes, machines
 from tests.fidelity.api import WATCHED, Api, until
 from tests.fidelity.images import build_images

@@ -5,7 +5,7 @@ A story has the time of each milestone of one pod, in seconds after the first ch
 
 from itertools import permutations
 
-from cluster._kubernetes.api import meta, views
+from cluster.api import meta, views
 
 _REASONS = ("Scheduled", "Pulled", "Created", "Started", "Killing", "BackOff", "SuccessfulAttachVolume")
 """The Events that are compared. Whether a probe fails before a program listens is a matter of milliseconds."""

@@ -12,26 +12,26 @@ from pathlib import Path
 from statistics import median
 from unittest import mock
 
-from cluster._base.config import PROFILES
-from cluster._containers.images.load import load
-from cluster._containers.images.registry import REGISTRY, Registry
-from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.execution.context import RunEnvironment
-from cluster._experiments.execution.run_log import ignore_progress
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.scenario import reader
-from cluster._kubernetes.api.meta import deep_copy
-from cluster._library.experiments import runs
-from cluster._survive.application.options import Options
-from cluster._survive.application.yaml_files import to_yaml
-from cluster._survive.causes.exploration import Explorer
-from cluster._survive.causes.first_run import first_run
-from cluster._survive.command.world import choose_pod_network
-from cluster._survive.trials.faults import FAULTS
-from cluster._survive.trials.observation import observe
-from nodes._kubelet import component
-from nodes._runtime.stages import ContainerRun, ImageBehaviour
-from tests.cluster.survive.applications import application
+from capstan.checkers.registry import CHECKS
+from capstan.execution.context import RunEnvironment
+from capstan.execution.recording.run_log import ignore_progress
+from capstan.execution.runner import simulate
+from capstan.runs import runs
+from capstan.scenario import reader
+from capstan.survival.application.options import Options
+from capstan.survival.application.yaml_files import to_yaml
+from capstan.survival.causes.exploration import Explorer
+from capstan.survival.causes.first_run import first_run
+from capstan.survival.command.world import choose_pod_network
+from capstan.survival.trials.faults import FAULTS
+from capstan.survival.trials.observation import observe
+from cluster.api.meta import deep_copy
+from cluster.config.spec import PROFILES
+from nodes.images.load import load
+from nodes.images.registry import REGISTRY, Registry
+from nodes.kubelet import component
+from nodes.runtime.simulated.stages import ContainerRun, ImageBehaviour
+from tests.capstan.survival.applications import application
 from tests.fidelity.applications import CRASH_AFTER, WITHOUT_NODES, WORKERS, ZONES
 from tests.fidelity.cells import Measured
 from tests.fidelity.images import build_images
@@ -40,7 +40,7 @@ from tests.fidelity.orders import stories
 _SIMULATED_TOGETHER, _RUN_TOGETHER = 8, 14
 """The applications of one cluster. All are struck at once, and two cores start no more real pods without delay."""
 _CLUSTERS_PER_CORE = 2
-_with_all_events = mock.patch("cluster._kubernetes.client.events._ROUTINE", ())
+_with_all_events = mock.patch("cluster.client.events._ROUTINE", ())
 """`survive` leaves out some Events whose order is compared here."""
 
 
@@ -54,7 +54,7 @@ def _as_long_as_measured(real):
         cordoned = median(waits or [WITHOUT_NODES]) - PROFILES["kubernetes"].scheduler_idle_backoff
         return min(cordoned, WITHOUT_NODES)  # a pod that was bound later has waited for the end of the old one
 
-    return mock.patch("cluster._survive.trials.faults.time_without_nodes", time_without_nodes)
+    return mock.patch("capstan.survival.trials.faults.time_without_nodes", time_without_nodes)
 
 
 def in_the_simulator(applications, faults, real):

@@ -4,7 +4,7 @@ import asyncio
 import signal
 from dataclasses import dataclass, replace
 
-from cluster._kubernetes.api import meta, views
+from cluster.api import meta, views
 from tests.fidelity import kubernetes
 from tests.fidelity.api import until
 from tests.fidelity.applications import WORKERS

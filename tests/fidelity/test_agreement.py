@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._experiments.history.run import ObjectEvent
+from capstan.history.run import ObjectEvent
 from tests.fidelity import agreement
 from tests.fidelity.agreement import ClusterFailed, Outcome, RealRun
 from tests.fidelity.cuts.section import SECTION as CUTS

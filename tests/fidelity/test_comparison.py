@@ -2,9 +2,9 @@
 
 import pytest
 
-from cluster._experiments.history.run import ObjectEvent
-from tests.cluster.survive.applications import application
-from tests.cluster.survive.test_mends import PATCHED
+from capstan.history.run import ObjectEvent
+from tests.capstan.survival.applications import application
+from tests.capstan.survival.test_mends import PATCHED
 from tests.fidelity import cells
 from tests.fidelity.applications import draw
 from tests.fidelity.cells import Comparison, Measured

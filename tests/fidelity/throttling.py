@@ -16,7 +16,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from statistics import mean
 
-from cluster._world.cpu.scheduler import PERIOD, Cgroup, CpuScheduler
+from cluster.world.cpu.scheduler import PERIOD, Cgroup, CpuScheduler
 
 KEPT = Path(__file__).with_name("throttling.json")
 BAR, SECONDS = 0.2, 6.0

@@ -9,8 +9,8 @@ import signal
 from contextlib import asynccontextmanager, suppress
 from itertools import count
 
-from cluster._experiments.scenario.user_workloads import notices_hangs
-from cluster._kubernetes.api import meta, views
+from capstan.scenario.user_workloads import notices_hangs
+from cluster.api import meta, views
 from tests.fidelity import kubernetes
 from tests.fidelity.api import now, until
 from tests.fidelity.applications import WITHOUT_NODES, WORKERS

@@ -1,4 +1,4 @@
-"""Runs Biome and TypeScript on every script below `cluster` that biome.json does not leave out."""
+"""Runs Biome and TypeScript on every script below `capstan` that biome.json does not leave out."""
 
 import argparse
 import json
@@ -10,7 +10,7 @@ import tempfile
 from pathlib import Path
 
 HERE = Path(__file__).parent
-LIVE_PAGE = Path("cluster/_entrances/ui/assets/index.html")
+LIVE_PAGE = Path("capstan/ui/assets/index.html")
 OWN_SCOPE = ("compare.js", "failures.js", "worker.js")
 """These older classic scripts do not share their globals with the other scripts of their folders."""
 LIBRARY_TYPES = {
@@ -21,7 +21,7 @@ LIBRARY_TYPES = {
 
 
 def all_scripts() -> list[Path]:
-    return sorted(path for pattern in ("*.js", "*.mjs") for path in Path("cluster").rglob(pattern))
+    return sorted(path for pattern in ("*.js", "*.mjs") for path in Path("capstan").rglob(pattern))
 
 
 def is_library(script: Path) -> bool:

@@ -11,14 +11,14 @@ from datetime import UTC, datetime
 
 import pytest
 
-from cluster._base.addresses import machine_ip
-from cluster._experiments.scenario.parse_context import MANIFESTS
-from cluster._kubernetes.pki.ca import Subject, create_ca, issue_certificate
-from cluster._world import faults
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.network import seccomp
-from cluster._world.proc.supervisor.control_protocol import call_blocking
-from nodes._network.ports import local_port
+from capstan.scenario.parse_context import MANIFESTS
+from cluster.config.addresses import machine_ip
+from cluster.faults import rules as faults
+from cluster.pki.ca import Subject, create_ca, issue_certificate
+from cluster.proc.layout import Layout
+from cluster.proc.network import seccomp
+from cluster.supervisor.control_protocol import call_blocking
+from nodes.network.ports import local_port
 from tests.kubectl.kubectl import cluster
 from tests.kubectl.row import row
 from tests.proc.harness import LAUNCH, PATIENCE, shows

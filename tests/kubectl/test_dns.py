@@ -10,9 +10,9 @@ from ipaddress import IPv4Network
 import pytest
 from dns import message, rrset
 
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.network import seccomp
-from nodes._runtime.runtime_client import RuntimeClient
+from cluster.proc.layout import Layout
+from cluster.proc.network import seccomp
+from nodes.runtime.runtime_client import RuntimeClient
 from tests.kubectl.kubectl import cluster
 from tests.kubectl.row import row
 

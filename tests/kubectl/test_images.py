@@ -10,7 +10,7 @@ from pathlib import Path
 import pymysql
 import pytest
 
-from nodes._network.ports import local_port
+from nodes.network.ports import local_port
 from tests.kubectl.kubectl import cluster, minor_of
 from tests.kubectl.row import row, until
 from tests.proc.harness import shows

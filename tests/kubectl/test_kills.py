@@ -10,8 +10,8 @@ from functools import partial
 import aiohttp
 import pytest
 
-from cluster._world.interface import eventually
-from cluster._world.proc.world import ProcWorld
+from cluster.proc.world import ProcWorld
+from cluster.world.interface import eventually
 from tests.kubectl.kubectl import Kubectl, cluster
 from tests.kubectl.restclients import Client, connection, wrong_with
 from tests.kubectl.row import row, until

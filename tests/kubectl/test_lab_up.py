@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.cluster.course.labs.in_a_cluster import service, solution, workload
+from tests.capstan.course.labs.in_a_cluster import service, solution, workload
 from tests.kubectl.kubectl import Kubectl, found
 from tests.kubectl.row import until
 from tests.proc.harness import SMALL, SUBNET, Shell

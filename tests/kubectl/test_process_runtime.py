@@ -2,8 +2,8 @@
 
 import pytest
 
-from cluster._base.addresses import dns_ip
-from cluster._world.proc.network import seccomp
+from cluster.config.addresses import dns_ip
+from cluster.proc.network import seccomp
 from tests.kubectl.kubectl import cluster, minor_of
 from tests.kubectl.row import row, until
 from tests.kubectl.rows_current import MORE_MEMORY, RUNNING

@@ -4,8 +4,8 @@ import sys
 
 import pytest
 
-from cluster._entrances.cli.main import main
-from nodes._runtime.dns_hint import HINT, DnsHint
+from capstan.cli.main import main
+from nodes.runtime.dns_hint import HINT, DnsHint
 from tests.kubectl.kubectl import cluster, minor_of
 from tests.kubectl.row import row, until
 
@@ -14,9 +14,9 @@ pytestmark = pytest.mark.proc
 MINE = """
 import asyncio
 from contextlib import suppress
-from cluster._kubernetes.client.client import Client
-from cluster._base.errors import StatusError
-from cluster._world.rpc import Rpc
+from cluster.client.client import Client
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
 
 async def run(host, config):
     client = Client(Rpc(host), config.apiservers, timeout=5)

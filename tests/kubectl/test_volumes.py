@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._world.proc.sandbox import support
+from cluster.proc.sandbox import support
 from tests.kubectl.kubectl import cluster, found, minor_of
 from tests.kubectl.row import row, until
 from tests.zoo.workloads.volumes import mounting

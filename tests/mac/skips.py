@@ -8,50 +8,49 @@ from fnmatch import fnmatchcase
 
 import pytest
 
-_CLI, _EXECUTION = "cluster/entrances/cli", "cluster/experiments/execution"
 NEEDING_LINUX = {
     "real images": (
-        *(f"cluster/containers/images/test_{name}.py" for name in ("build", "damage", "leftovers", "load", "transfer")),
-        f"{_CLI}/test_mistakes.py::test_the_way_on_is_named[[]image load *",
-        f"{_EXECUTION}/test_real_images.py",
+        *(f"nodes/images/test_{name}.py" for name in ("build", "damage", "leftovers", "load", "transfer")),
+        "capstan/cli/test_mistakes.py::test_the_way_on_is_named[[]image load *",
+        "capstan/execution/test_real_images.py",
     ),
     "pods that run programs": (
-        f"{_CLI}/test_dns_upstream.py::test_a_file_that_has_lost_its_server",
-        f"{_CLI}/test_doctor_runtime.py",
-        f"{_CLI}/test_track_volumes.py::test_a_runtime_without_mounts_cannot_track",
-        f"{_EXECUTION}/test_crash_state_model.py::test_a_record_of_two_disks_begins_when_the_last_was_copied",
-        "cluster/world/proc/test_node_resources.py::*_delegation*",
+        "capstan/cli/test_dns_upstream.py::test_a_file_that_has_lost_its_server",
+        "capstan/cli/test_doctor_runtime.py",
+        "capstan/cli/test_track_volumes.py::test_a_runtime_without_mounts_cannot_track",
+        "capstan/crash_states/test_crash_state_model.py::test_a_record_of_two_disks_begins_when_the_last_was_copied",
+        "cluster/supervisor/test_node_resources.py::*_delegation*",
     ),
     "the test's cluster has the runtime process": (
-        f"{_CLI}/test_backups.py::test_services_outside_of_the_subnet_are_found_and_moved",
-        f"{_CLI}/test_storeoptions.py::test_a_cluster_keeps_*",
-        "cluster/kubernetes/test_topology.py::test_changed_members_are_saved_over_down_and_up",
+        "capstan/cli/test_backups.py::test_services_outside_of_the_subnet_are_found_and_moved",
+        "capstan/cli/test_storeoptions.py::test_a_cluster_keeps_*",
+        "cluster/test_topology.py::test_changed_members_are_saved_over_down_and_up",
     ),
     "the pod network private": (
-        f"{_CLI}/test_pod_network.py::*_keeps_its_network*",
-        f"{_CLI}/test_pod_network.py::*_a_large_private_one_still_has_containers",
-        f"{_CLI}/test_pod_network.py::test_members_get_ranges_of_their_own",
-        f"{_EXECUTION}/test_pod_network.py::test_real_processes_refuse_a_private_network_that_they_cannot_have",
-        f"{_EXECUTION}/test_pod_network.py::test_survive_refuses_private_where_it_is_not_possible",
+        "capstan/cli/test_pod_network.py::*_keeps_its_network*",
+        "capstan/cli/test_pod_network.py::*_a_large_private_one_still_has_containers",
+        "capstan/cli/test_pod_network.py::test_members_get_ranges_of_their_own",
+        "capstan/execution/test_pod_network.py::test_real_processes_refuse_a_private_network_that_they_cannot_have",
+        "capstan/execution/test_pod_network.py::test_survive_refuses_private_where_it_is_not_possible",
     ),
     "Kubernetes' own programs as hosts": (
-        "cluster/kubernetes/upstream/test_entrances.py::test_a_refusal_leaves_nothing_behind",
-        "cluster/kubernetes/upstream/test_programs.py::test_the_scheduler_gets_the_users_file_*",
+        "cluster/upstream/test_entrances.py::test_a_refusal_leaves_nothing_behind",
+        "cluster/upstream/test_programs.py::test_the_scheduler_gets_the_users_file_*",
     ),
-    "hunts on real processes": ("cluster/entrances/test_real_hunt.py::test_a_mistake_in_the_options_writes_nothing",),
+    "hunts on real processes": ("capstan/hunt/test_real_hunt.py::test_a_mistake_in_the_options_writes_nothing",),
     "an address for each machine": (
-        f"{_CLI}/test_backups.py::test_the_subnet_of_a_neighbour_or_with_a_busy_port_is_not_taken",
-        "cluster/kubernetes/test_topology.py::test_two_members_on_one_machine_have_different_ports",
+        "capstan/cli/test_backups.py::test_the_subnet_of_a_neighbour_or_with_a_busy_port_is_not_taken",
+        "cluster/test_topology.py::test_two_members_on_one_machine_have_different_ports",
         "proc/test_curve.py::test_bytes_that_are_not_zeromq",
     ),
     "what only /proc tells of a process": (
-        "cluster/entrances/testing/test_grounds.py::test_a_process_that_runs_is_busy_and_one_that_is_gone_is_not",
-        "cluster/kubernetes/apiserver/rest/test_metrics.py::test_names_types_labels_and_buckets",
+        "capstan/testing/test_grounds.py::test_a_process_that_runs_is_busy_and_one_that_is_gone_is_not",
+        "cluster/apiserver/rest/test_metrics.py::test_names_types_labels_and_buckets",
     ),
     "the test finds open files in /proc": (
-        "cluster/base/test_durable.py::*_synced_*",
-        "cluster/base/test_spool.py::test_few_items_need_no_file_and_a_file_goes_with_its_last_reader",
-        f"{_EXECUTION}/test_run_directory.py::test_every_file_of_a_run_is_synced_before_the_run_counts_as_complete",
+        "cluster/base/files/test_durable.py::*_synced_*",
+        "cluster/base/files/test_spool.py::test_few_items_need_no_file_and_a_file_goes_with_its_last_reader",
+        "capstan/execution/recording/test_run_directory.py::test_every_file_of_a_run_is_synced_before_the_run_counts_as_complete",
         "proc/test_reconnect.py::test_the_first_message_after_a_restart_does_not_take_the_old_connection",
     ),
     "the benchmarks": (

@@ -2,16 +2,16 @@
 
 import pytest
 
-from cluster._base.overwriting import require_whole_folder
-from cluster._containers.images.leftovers import leftovers
-from cluster._containers.images.registry import Registry
-from cluster._experiments.scenario.parse_context import manifests_in
-from cluster._kubernetes.pki.certificate_store import CertificateStore
-from cluster._library.objects import manifests
-from cluster._survive.sources.folders import contents_of
-from cluster._world.proc.disk.paths import DiskPaths
-from cluster._world.proc.journal import journal_files
-from cluster._world.proc.reason_files import hosts_in
+from capstan.manifests import manifests
+from capstan.scenario.parse_context import manifests_in
+from capstan.survival.sources.folders import contents_of
+from cluster.base.files.overwriting import require_whole_folder
+from cluster.pki.certificate_store import CertificateStore
+from cluster.proc.disk.paths import DiskPaths
+from cluster.proc.journal import journal_files
+from cluster.proc.reason_files import hosts_in
+from nodes.images.leftovers import leftovers
+from nodes.images.registry import Registry
 from tests.mac.site.mac_traits import leave_finders_files
 
 MANIFEST = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"

@@ -12,8 +12,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster._base import program
-from cluster._world.proc import host
+from cluster.base import program
+from cluster.proc import host
 from tests.lanes import ROOT
 from tests.mac import imitating
 from tests.mac.site.mac_traits import TRAITS
@@ -76,7 +76,7 @@ def test_a_trait_shows_unless_it_is_turned_off(name, tmp_path):
 
 def test_a_server_on_all_addresses_takes_a_port(tmp_path):
     source = f"""{SERVER_ON_ALL_ADDRESSES}
-from cluster._world.proc.supervisor.registry import is_free
+from cluster.supervisor.registry import is_free
 print(is_free("127.0.0.1", port))
 server.close()
 print(is_free("127.0.0.1", port))
@@ -92,7 +92,7 @@ def test_the_times_of_a_process_are_the_kernels_in_seconds(tmp_path):
         return [int(number) / 1e9 for number in Path(f"/proc/{os.getpid()}/schedstat").read_text().split()[:2]]
 
     source = f"""
-from cluster._world.proc.supervisor.os_process import core_times
+from cluster.supervisor.os_process import core_times
 assert core_times(0) is None
 print(*core_times({os.getpid()}))
 """

@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from cluster._base.libraries import ROOT
+from cluster.base.libraries import ROOT
 
 pytestmark = pytest.mark.slow
 

@@ -14,15 +14,15 @@ from tests.mac import SITE
 
 ROOT = Path(__file__).resolve().parents[2]
 LINUX_ONLY = (
-    *(f"cluster/_world/proc/{name}/" for name in ("netns", "sandbox", "tracing", "volumes")),
-    *(f"cluster/_world/proc/network/{name}.py" for name in ("localhost", "resolver", "sockets")),
-    *(f"cluster/_world/proc/network/{name}.py" for name in ("accounts", "guards", "unix_sockets", "visitors")),
-    "cluster/_world/proc/supervisor/cpu_limits.py",
-    "cluster/_entrances/cli/command_server/",
-    "cluster/_kubernetes/upstream/",
-    *(f"cluster/_library/real_hunt/{name}.py" for name in ("load", "player")),
-    "nodes/_network/datapath/",
-    "nodes/_runtime/process.py",
+    *(f"cluster/proc/{name}/" for name in ("netns", "sandbox", "tracing", "volumes")),
+    *(f"cluster/proc/network/{name}.py" for name in ("localhost", "resolver", "sockets")),
+    *(f"cluster/proc/network/{name}.py" for name in ("accounts", "guards", "unix_sockets", "visitors")),
+    "cluster/supervisor/containers/cpu_limits.py",
+    "capstan/cli/command_server/",
+    "cluster/upstream/",
+    *(f"capstan/hunt/real/{name}.py" for name in ("load", "player")),
+    "nodes/network/datapath/",
+    "nodes/runtime/process.py",
 )
 """The code of real pods and their network, of Kubernetes' own programs, of real hunts, and the command server."""
 _MISSING = re.compile(r'error: (Module.* has no attribute|"Process" has no attribute|Name "\w+\.\w+" is not defined)')

@@ -3,7 +3,7 @@
 import asyncio
 from dataclasses import dataclass
 
-from cluster._world.host import Host
+from cluster.world.host import Host
 
 
 @dataclass(frozen=True, slots=True)

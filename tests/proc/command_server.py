@@ -25,7 +25,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 LAUNCH = str(Path(__file__).resolve().parents[2] / "launch.py")
-CLUSTER = "cluster._world.proc"
+CLUSTER = "cluster.proc"
 SERVER = "server"
 namespaces = ()
 """The descriptors of the user and network namespaces in which this process now starts its programs, unless those are
@@ -112,7 +112,7 @@ class _Spawned(subprocess.Popen):
 
 def start_command(words, folder, streams):
     """Starts `launch.py` with these three descriptors, as a fork of the server where that is safe."""
-    from cluster._world.proc.platform import can_fork_safely  # the server chooses its cores before any such import
+    from cluster.proc.platform import can_fork_safely  # the server chooses its cores before any such import
 
     if not can_fork_safely():
         return _Spawned([sys.executable, LAUNCH, *words], -1, None, *streams, cwd=folder)
@@ -121,11 +121,11 @@ def start_command(words, folder, streams):
 
 def _import_all():
     gc.disable()  # imports leave little garbage
-    from cluster._base import compiled
+    from cluster.base import compiled
 
     compiled.select(compiled.COMPILED)
-    from cluster._entrances.cli.main import cli
-    from cluster._kubernetes.topology import MODULES
+    from capstan.cli.main import cli
+    from cluster.topology import MODULES
 
     for name in cli.list_commands(None):
         if name not in ("lab", "zoo"):  # they begin again on plain cores
@@ -197,7 +197,7 @@ def forking_clusters(fd):
 
 
 def _be_command(words, fd):
-    from cluster._world.proc.supervisor import prefork
+    from cluster.supervisor import prefork
 
     os.set_inheritable(fd, False)
     prefork.subprocess = forking_clusters(fd)
@@ -218,7 +218,7 @@ def _leave(status):
 
 def _next_program(fd):
     """Serves on a socket. Returns only in a fork that is no server, with its request and descriptors."""
-    from cluster._world.proc.sandbox import kernel
+    from cluster.proc.sandbox import kernel
 
     while True:
         with socket.socket(fileno=fd) as sock:

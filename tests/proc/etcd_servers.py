@@ -23,8 +23,8 @@ from typing import Any
 
 import pytest
 
-from cluster._base.config import Etcd
-from cluster._world.proc.supervisor.os_process import die_with
+from cluster.config.spec import Etcd
+from cluster.supervisor.os_process import die_with
 from tests.proc.harness import PATIENCE
 from tests.subnets import free_ports
 

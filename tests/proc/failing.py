@@ -3,8 +3,8 @@
 import asyncio
 from dataclasses import dataclass
 
-from cluster._base.errors import HaltError
-from cluster._world.host import Host
+from cluster.base.errors import HaltError
+from cluster.world.host import Host
 
 
 @dataclass(frozen=True, slots=True)

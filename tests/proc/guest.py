@@ -3,7 +3,7 @@
 import asyncio
 from dataclasses import dataclass
 
-from cluster._world.rpc import Rpc
+from cluster.bus.rpc import Rpc
 
 
 @dataclass(frozen=True)

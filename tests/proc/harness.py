@@ -13,8 +13,8 @@ import time
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.supervisor.control_protocol import call_blocking
+from cluster.proc.layout import Layout
+from cluster.supervisor.control_protocol import call_blocking
 from tests.proc.command_server import LAUNCH as LAUNCH
 from tests.proc.command_server import start_command
 from tests.subnets import SUBNET

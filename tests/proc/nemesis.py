@@ -21,17 +21,17 @@ from pathlib import Path
 from random import Random
 from typing import Any, NamedTuple
 
-from cluster._base.errors import StatusError
-from cluster._experiments.checkers.linearizability import check as linearizability
-from cluster._experiments.history.record import NEVER, Kind, Operation
-from cluster._world.faults import Delay, Loss, Partition, Rule
-from cluster._world.interface import Spec
-from cluster._world.journal import read
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.world import ProcWorld
-from cluster._world.rpc import Rpc
+from capstan.checkers.linearizability import check as linearizability
+from capstan.history.record import NEVER, Kind, Operation
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.faults.rules import Delay, Loss, Partition, Rule
+from cluster.journal.records import read
+from cluster.proc.layout import Layout
+from cluster.proc.world import ProcWorld
+from cluster.world.interface import Spec
 from store.client.client import Compare, Put, StoreClient
-from tests.cluster.experiments.checkers.invariants import find_duplicate_leaders
+from tests.capstan.checkers.invariants import find_duplicate_leaders
 from tests.proc.harness import PATIENCE
 from tests.proc.trees import tree
 

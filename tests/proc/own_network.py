@@ -19,8 +19,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.address_plan import is_private
-from cluster._world.proc.sandbox import kernel
+from cluster.config.address_plan import is_private
+from cluster.proc.sandbox import kernel
 from tests.proc import command_server
 
 ELSEWHERE = "192.0.2.9"
@@ -28,8 +28,8 @@ ELSEWHERE = "192.0.2.9"
 _SOCK_DIAG = socket.AF_NETLINK if sys.platform == "linux" else None, 4
 _HOLDER = f"""
 import ctypes, json, os, socket, struct, sys
-from cluster._world.proc.netns.netlink import Netlink
-from cluster._world.proc.sandbox import kernel, namespaces
+from cluster.proc.netns.netlink import Netlink
+from cluster.proc.sandbox import kernel, namespaces
 
 lowest_port = "/proc/sys/net/ipv4/ip_unprivileged_port_start"
 as_outside = open(lowest_port).read()

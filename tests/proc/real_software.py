@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from cluster._experiments.scenario import files
-from cluster._experiments.scenario.images import required_images
-from cluster._world.proc.sandbox import support
+from capstan.scenario import files
+from capstan.scenario.images import required_images
+from cluster.proc.sandbox import support
 from tests import debian_images
 from tests.proc.harness import Shell
 

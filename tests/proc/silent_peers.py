@@ -8,7 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from cluster._world import faults
+from cluster.faults import rules as faults
 from tests.proc.harness import until
 from tests.proc.traffic import NEVER
 

@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 
-from cluster._base.addresses import API_PORT, machine_ip
-from cluster._kubernetes.pki.certificate_store import CertificateStore
+from cluster.config.addresses import API_PORT, machine_ip
+from cluster.pki.certificate_store import CertificateStore
 from tests.kubectl.kubectl import Kubectl
 from tests.proc.harness import PATIENCE, Shell, running
 from tests.subnets import SUBNET

@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from cluster._kubernetes.balancer import servers
-from cluster._kubernetes.balancer.component import Balancer, Config
-from cluster._world.host import Host
-from cluster._world.interface import eventually
+from cluster.balancer import servers
+from cluster.balancer.component import Balancer, Config
+from cluster.world.host import Host
+from cluster.world.interface import eventually
 from tests.proc.test_etcd import Links
 
 pytestmark = pytest.mark.proc

@@ -7,12 +7,12 @@ import signal
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._world.interface import Spec, eventually
-from cluster._world.proc.launch import down, launch
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.supervisor.standstill import LOOK_EVERY, LOOKS
-from cluster._world.proc.world import ProcWorld
+from cluster.base.errors import UsageError
+from cluster.proc.launch import down, launch
+from cluster.proc.layout import Layout
+from cluster.proc.world import ProcWorld
+from cluster.supervisor.standstill import LOOK_EVERY, LOOKS
+from cluster.world.interface import Spec, eventually
 from tests.proc.harness import PATIENCE
 from tests.proc.trees import pids, play, survivors, tree
 from tests.subnets import SUBNET

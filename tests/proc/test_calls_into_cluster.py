@@ -13,11 +13,11 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.addresses import API_PORT, machine_ip
-from cluster._kubernetes.api.kinds import KINDS
-from cluster._kubernetes.pki.ca import Subject, create_ca, issue_certificate
-from cluster._world import faults
-from cluster._world.proc.network import seccomp
+from cluster.api.kinds import KINDS
+from cluster.config.addresses import API_PORT, machine_ip
+from cluster.faults import rules as faults
+from cluster.pki.ca import Subject, create_ca, issue_certificate
+from cluster.proc.network import seccomp
 from tests.proc.called_server import API
 from tests.proc.harness import PATIENCE, shows, until
 from tests.proc.traffic import Cluster, pod

@@ -12,14 +12,14 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._experiments.campaign import dask_pool
-from cluster._experiments.campaign.campaign import Campaign
-from cluster._experiments.campaign.dask_pool import DaskPool, parse
-from cluster._experiments.campaign.job import TaskResult
-from cluster._experiments.campaign.pool import Event
-from cluster._experiments.campaign.worker_process import ROOT
-from tests.cluster.experiments.campaign.jobs import job
+from capstan.campaign import dask_pool
+from capstan.campaign.campaign import Campaign
+from capstan.campaign.dask_pool import DaskPool, parse
+from capstan.campaign.job import TaskResult
+from capstan.campaign.pool import Event
+from capstan.campaign.worker_process import ROOT
+from cluster.base.errors import UsageError
+from tests.capstan.campaign.jobs import job
 from tests.proc.harness import PATIENCE, Shell
 from tests.proc.test_campaign_pool import STORY
 from tests.proc.test_sweep import count_clients

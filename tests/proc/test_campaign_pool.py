@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._entrances.cli.exit_status import OF_OUTCOME
-from cluster._experiments.campaign.campaign import Campaign
-from cluster._experiments.campaign.pool import WorkerPool
-from cluster._experiments.campaign.statistics import CampaignStatistics
-from tests.cluster.experiments.campaign.jobs import job
+from capstan.campaign.campaign import Campaign
+from capstan.campaign.pool import WorkerPool
+from capstan.campaign.statistics import CampaignStatistics
+from capstan.cli.exit_status import OF_OUTCOME
+from cluster.base.errors import UsageError
+from tests.capstan.campaign.jobs import job
 from tests.proc.harness import PATIENCE, Command, Shell, until
 
 pytestmark = pytest.mark.proc

@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._world.proc.launch import down
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.supervisor.os_process import is_alive
+from cluster.base.errors import UsageError
+from cluster.proc.launch import down
+from cluster.proc.layout import Layout
+from cluster.supervisor.os_process import is_alive
 from tests.proc.harness import PATIENCE, Command, Shell
 from tests.proc.trees import pids, survivors
 

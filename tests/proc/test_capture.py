@@ -7,10 +7,10 @@ import threading
 
 import pytest
 
-from cluster._base.framing import FrameBuffer
-from cluster._world.message_filter import MessageFilter
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.transport.tap import MAX_BACKLOG, Tap
+from cluster.base.framing import FrameBuffer
+from cluster.bus.message_filter import MessageFilter
+from cluster.bus.zeromq.tap import MAX_BACKLOG, Tap
+from cluster.proc.layout import Layout
 from tests.proc.harness import running, shows, until
 
 pytestmark = pytest.mark.proc

@@ -13,10 +13,10 @@ from pathlib import Path
 
 import pytest
 
-from cluster._entrances.cli.command_server import client
-from cluster._entrances.cli.command_server.client import OFF, VARIABLE, delegate
-from cluster._world.proc.process_table import name_of
-from cluster._world.proc.supervisor.os_process import children, is_alive
+from capstan.cli.command_server import client
+from capstan.cli.command_server.client import OFF, VARIABLE, delegate
+from cluster.proc.process_table import name_of
+from cluster.supervisor.os_process import children, is_alive
 from tests.proc.harness import LAUNCH, PATIENCE, running, until
 from tests.subnets import free_subnet
 
@@ -167,7 +167,7 @@ def test_the_usual_words_for_no_turn_the_server_off(value, is_tried, monkeypatch
         tried.append(home)
         raise ConnectionRefusedError
 
-    monkeypatch.setattr("cluster._entrances.cli.command_server.client._connect", connect)
+    monkeypatch.setattr("capstan.cli.command_server.client._connect", connect)
     monkeypatch.setenv(VARIABLE, value)
     assert (delegate(["get", "pods"]), bool(tried)) == (None, is_tried)
 
@@ -249,9 +249,9 @@ def test_a_killed_server_is_replaced(shell):
 
 def test_an_edit_of_the_source_counts_at_once_and_the_server_ends_with_its_cluster(tmp_path):
     copy, work = tmp_path / "copy", tmp_path / "work"
-    for package in ("cluster", "nodes", "store"):
+    for package in ("capstan", "cluster", "nodes", "store"):
         shutil.copytree(Path(LAUNCH).with_name(package), copy / package, ignore=shutil.ignore_patterns("lib"))
-    launch, source = shutil.copy(LAUNCH, copy), copy / "cluster/_library/spec/option_names.py"
+    launch, source = shutil.copy(LAUNCH, copy), copy / "capstan/lifecycle/options/option_names.py"
     work.mkdir()
     with free_subnet() as subnet, running(work, "--runtime", "simulated", "--subnet", subnet) as shell:
         assert "Name of the cluster" in call(shell, "status", "--help", launch=launch)[1]

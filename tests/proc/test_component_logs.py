@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 import launch as program
-from cluster._world.faults import Partition
-from cluster._world.interface import Spec
-from cluster._world.proc.launch import down, launch
-from cluster._world.proc.world import ProcWorld
+from cluster.faults.rules import Partition
+from cluster.proc.launch import down, launch
+from cluster.proc.world import ProcWorld
+from cluster.world.interface import Spec
 from tests.proc.harness import PATIENCE, until
 from tests.proc.trees import play
 from tests.subnets import SUBNET

@@ -11,11 +11,11 @@ from pathlib import Path
 import pytest
 
 import capstan
-from cluster._base.errors import StatusError
-from cluster._experiments.checkers.grounds import Grounds
-from cluster._kubernetes.api.service_account import SERVICE_ACCOUNT
-from cluster._world.proc.network.ports import local_port
-from tests.cluster.containers.simulated import applications as table
+from capstan.checkers.validity.grounds import Grounds
+from cluster.api.service_account import SERVICE_ACCOUNT
+from cluster.base.errors import StatusError
+from cluster.proc.network.ports import local_port
+from tests.nodes.container_model import applications as table
 from tests.proc.harness import PATIENCE, running, until
 
 pytestmark = pytest.mark.proc
@@ -279,7 +279,7 @@ def test_stress_counts_as_the_containers_usage(shell, cluster):
 
 
 def test_small_applications_have_the_verdicts_that_the_simulator_is_held_to(shell, cluster, monkeypatch):
-    """tests/cluster/containers/simulated/test_applications.py demands these verdicts of the simulator, or unknown."""
+    """tests/nodes/container_model/test_applications.py demands these verdicts of the simulator, or unknown."""
     monkeypatch.chdir(shell.folder)  # a scenario looks for images there, and the checkout's `.capstan` may be root's
     real, absent = table.FOLLOWED | table.GUESSED, table.PLACEHOLDER
     try:

@@ -7,10 +7,10 @@ import subprocess
 
 import pytest
 
-from cluster._world.proc.launch import is_running
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.process_table import root_processes
-from cluster._world.proc.sandbox import support
+from cluster.proc.launch import is_running
+from cluster.proc.layout import Layout
+from cluster.proc.process_table import root_processes
+from cluster.proc.sandbox import support
 from tests import debian_images
 from tests.proc.harness import Shell, until
 

@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from cluster._world.interface import Spec
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.supervisor.control_protocol import FrameReader, Message, encode_frame
-from cluster._world.proc.world import ProcWorld
+from cluster.proc.layout import Layout
+from cluster.proc.world import ProcWorld
+from cluster.supervisor.control_protocol import FrameReader, Message, encode_frame
+from cluster.world.interface import Spec
 from tests.proc.harness import PATIENCE
 from tests.proc.trees import play, survivors, tree
 

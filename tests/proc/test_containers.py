@@ -13,17 +13,17 @@ from typing import Any, Literal
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._containers.images.registry import REGISTRY
-from cluster._world.interface import eventually
-from cluster._world.proc.launch import down, launch
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.supervisor.control_protocol import call_blocking
-from cluster._world.proc.supervisor.os_process import is_alive
-from nodes._runtime.forked import ForkedRuntime
-from nodes._runtime.image_pull import ImageSource
-from nodes._runtime.interface import Container, ContainerKey, ContainerSpec, LogQuery, Mount, RuntimeFailure, Volume
-from nodes._runtime.process import ProcessRuntime
+from cluster.base.errors import UsageError
+from cluster.proc.launch import down, launch
+from cluster.proc.layout import Layout
+from cluster.supervisor.control_protocol import call_blocking
+from cluster.supervisor.os_process import is_alive
+from cluster.world.interface import eventually
+from nodes.images.registry import REGISTRY
+from nodes.runtime.forked import ForkedRuntime
+from nodes.runtime.image_pull import ImageSource
+from nodes.runtime.interface import Container, ContainerKey, ContainerSpec, LogQuery, Mount, RuntimeFailure, Volume
+from nodes.runtime.process import ProcessRuntime
 from tests.proc.harness import PATIENCE
 from tests.proc.test_container_protocol import line as connect
 from tests.subnets import OTHER_SUBNET, SUBNET
@@ -31,7 +31,7 @@ from tests.subnets import OTHER_SUBNET, SUBNET
 pytestmark = pytest.mark.proc
 
 IP = f"127.{SUBNET}.16.7"
-PRELOAD = [f"nodes._runtime.programs.{name}" for name in ("nginx", "redis", "hello", "placeholder")]
+PRELOAD = [f"nodes.runtime.programs.{name}" for name in ("nginx", "redis", "hello", "placeholder")]
 
 
 @pytest.fixture(scope="module")
@@ -140,7 +140,7 @@ def test_the_machines_name_server_is_not_asked_for_the_clusters_names(
     tree: Path, monkeypatch: pytest.MonkeyPatch, why: str, shown: str
 ) -> None:
     async def scenario(bench: Bench) -> None:
-        monkeypatch.setattr("nodes._runtime.process.seccomp.unavailable", lambda: why)
+        monkeypatch.setattr("nodes.runtime.process.seccomp.unavailable", lambda: why)
         env = {"CAPSTAN_NAMESERVER": "127.8.8.8", "CAPSTAN_DNS_SEARCH": "a.b"}
         assert (await bench.run("names", "busybox", "sh", "-c", "echo $LOCALDOMAIN", env=env))[1] == shown
 

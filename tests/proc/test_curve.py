@@ -12,20 +12,20 @@ from typing import Any
 import pytest
 import zmq
 
-from cluster._base.errors import UsageError
-from cluster._world.faults import KillAfter
-from cluster._world.interface import Spec, eventually
-from cluster._world.proc.journal import Journal
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.supervisor.control_protocol import call_blocking, encode_frame
-from cluster._world.proc.transport import curve_auth, handshakes
-from cluster._world.proc.transport.bus import BusOptions, ZmqBus
-from cluster._world.proc.transport.curve_auth import CurveAuth
-from cluster._world.proc.transport.curve_keys import CLIENT_KEY_NAME, KeyPair
-from cluster._world.proc.transport.network_state import NetworkState, VersionPage
-from cluster._world.proc.world import ProcWorld
-from cluster._world.rpc import Rpc
-from cluster._world.wire import encode
+from cluster.base.errors import UsageError
+from cluster.bus.rpc import Rpc
+from cluster.bus.wire import encode
+from cluster.bus.zeromq import curve_auth, handshakes
+from cluster.bus.zeromq.bus import BusOptions, ZmqBus
+from cluster.bus.zeromq.curve_auth import CurveAuth
+from cluster.bus.zeromq.curve_keys import CLIENT_KEY_NAME, KeyPair
+from cluster.bus.zeromq.network_state import NetworkState, VersionPage
+from cluster.faults.rules import KillAfter
+from cluster.proc.journal import Journal
+from cluster.proc.layout import Layout
+from cluster.proc.world import ProcWorld
+from cluster.supervisor.control_protocol import call_blocking, encode_frame
+from cluster.world.interface import Spec, eventually
 from tests.proc.harness import PATIENCE, until
 from tests.proc.trees import journal, pids, play, tree
 from tests.subnets import free_ports
@@ -294,7 +294,7 @@ def test_messages_of_a_host_that_a_fault_kills_arrive(directory: Path) -> None:
     play(directory, scenario)
 
 
-@pytest.mark.parametrize("part", ["host.ProcDisk", "transport.curve_auth.SocketAuth"])
+@pytest.mark.parametrize("part", ["proc.host.ProcDisk", "bus.zeromq.curve_auth.SocketAuth"])
 def test_a_world_closes_after_a_host_could_only_be_built_in_half(
     directory: Path, monkeypatch: pytest.MonkeyPatch, part: str
 ) -> None:
@@ -310,9 +310,9 @@ def test_a_world_closes_after_a_host_could_only_be_built_in_half(
         terminate(context)
 
     async def join(world: ProcWorld) -> None:
-        await world.join(part, "master-1")
+        await world.join(part.split(".")[1], "master-1")
 
-    monkeypatch.setattr(f"cluster._world.proc.{part}", fail)
+    monkeypatch.setattr(f"cluster.{part}", fail)
     monkeypatch.setattr(zmq.Context, "term", terminate_without_waiting)
     with pytest.raises(OSError, match="too many open files"):
         play(directory, join)

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._world.interface import Spec, eventually
+from cluster.world.interface import Spec, eventually
 from tests.proc.harness import PATIENCE
 from tests.proc.trees import pids, play, survivors, tree
 

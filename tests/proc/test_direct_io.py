@@ -9,9 +9,9 @@ from random import Random
 
 import pytest
 
-from cluster._world.proc.disk import disk as disk_module
-from cluster._world.proc.disk.direct_io import BLOCK, MOST, SECTOR, DirectFile
-from cluster._world.proc.disk.disk import ProcDisk
+from cluster.proc.disk import disk as disk_module
+from cluster.proc.disk.direct_io import BLOCK, MOST, SECTOR, DirectFile
+from cluster.proc.disk.disk import ProcDisk
 
 ROOM = 1 << 20
 

@@ -10,12 +10,12 @@ from random import Random
 
 import pytest
 
-from cluster._world.disk_faults import DiskFaultInjector
-from cluster._world.faults import DiskFault
-from cluster._world.proc.disk import disk as disk_module
-from cluster._world.proc.disk import open_file
-from cluster._world.proc.disk.disk import BULK, SPILL, ProcDisk
-from cluster._world.ruleset import RuleSet
+from cluster.faults.disk_faults import DiskFaultInjector
+from cluster.faults.rules import DiskFault
+from cluster.faults.ruleset import RuleSet
+from cluster.proc.disk import disk as disk_module
+from cluster.proc.disk import open_file
+from cluster.proc.disk.disk import BULK, SPILL, ProcDisk
 
 SLOW = 1e6
 """Seconds: no real sync makes this of a moving average within a test."""

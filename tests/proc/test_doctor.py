@@ -15,10 +15,10 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.state_folder import guard
-from cluster._entrances.cli.main import main
-from cluster._kubernetes.pki.certificate_store import CertificateStore
-from cluster._world.proc.launch import down
+from capstan.cli.main import main
+from cluster.base.files.state_folder import guard
+from cluster.pki.certificate_store import CertificateStore
+from cluster.proc.launch import down
 from tests.proc.harness import LAUNCH, Shell, shows
 from tests.subnets import SUBNET
 

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from cluster._world.proc.drifting_loop import DriftingLoop, run
+from cluster.proc.drifting_loop import DriftingLoop, run
 
 pytestmark = pytest.mark.proc
 

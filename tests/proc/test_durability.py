@@ -8,15 +8,15 @@ from random import Random
 
 import pytest
 
-from cluster._base.config import ClusterSpec
-from cluster._base.errors import StatusError
-from cluster._experiments.execution.cluster_hosts import connect_client
-from cluster._experiments.execution.register import Outcome, Plan, RegisterRun
-from cluster._kubernetes.client.client import Client
-from cluster._kubernetes.topology import MODULES, apiservers, placements
-from cluster._world.interface import eventually
-from cluster._world.proc.launch import down, launch
-from cluster._world.proc.world import ProcWorld
+from capstan.execution.cluster_hosts import connect_client
+from capstan.execution.register import Outcome, Plan, RegisterRun
+from cluster.base.errors import StatusError
+from cluster.client.client import Client
+from cluster.config.spec import ClusterSpec
+from cluster.proc.launch import down, launch
+from cluster.proc.world import ProcWorld
+from cluster.topology import MODULES, apiservers, placements
+from cluster.world.interface import eventually
 from tests.proc.harness import PATIENCE
 from tests.subnets import SUBNET
 

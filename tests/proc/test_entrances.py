@@ -8,16 +8,16 @@ from dataclasses import dataclass
 import pytest
 
 import capstan
-from cluster._base.errors import UsageError
-from cluster._entrances.gym import state as gym
-from cluster._entrances.ui.clicks import OFFERED
-from cluster._entrances.ui.live import Live
-from cluster._experiments.execution.injector import Injector, undo
-from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
-from cluster._experiments.scenario.actions import ACTIONS
-from cluster._kubernetes.topology import members, workers
-from cluster._library.connection.cluster_folder import load_spec
-from cluster.testing.cluster import Cluster
+from capstan.connection.cluster_folder import load_spec
+from capstan.gym import state as gym
+from capstan.nemesis.actions.registry import ACTION_FUNCTIONS
+from capstan.nemesis.injector import Injector, undo
+from capstan.scenario.actions import ACTIONS
+from capstan.testing.fixture import Cluster
+from capstan.ui.clicks import OFFERED
+from capstan.ui.live import Live
+from cluster.base.errors import UsageError
+from cluster.topology import members, workers
 from tests.proc.harness import PATIENCE, Shell, until
 from tests.subnets import SUBNET
 

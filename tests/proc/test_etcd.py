@@ -9,10 +9,10 @@ from typing import Any, cast
 
 import pytest
 
-from cluster._base.config import Etcd
-from cluster._base.errors import StatusError
-from cluster._world.host import Host
-from cluster._world.interface import eventually
+from cluster.base.errors import StatusError
+from cluster.config.spec import Etcd
+from cluster.world.host import Host
+from cluster.world.interface import eventually
 from store.client.client import Event
 from store.engines.etcd.channel import PING_EVERY
 from store.engines.etcd.client import EtcdClient

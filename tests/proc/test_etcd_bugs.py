@@ -6,9 +6,9 @@ from dataclasses import replace
 import pytest
 
 import capstan
-from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.scenario import files
-from cluster._world.proc.network import seccomp
+from capstan.checkers.registry import CHECKS
+from capstan.scenario import files
+from cluster.proc.network import seccomp
 from tests.proc.etcd_servers import ENVIRONMENT, need
 
 pytestmark = [

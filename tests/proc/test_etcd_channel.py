@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable
 
 import pytest
 
-from cluster._base.http2 import header_block
+from cluster.base.http2 import header_block
 from store.engines.etcd import channel as channels
 from store.engines.etcd.channel import Channel, dial
 from store.engines.etcd.endpoints import Endpoint

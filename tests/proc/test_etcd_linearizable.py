@@ -12,10 +12,10 @@ from typing import Any
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._experiments.checkers.linearizability.check import check_history
-from cluster._experiments.history.record import Recorder
-from cluster._world.interface import eventually
+from capstan.checkers.linearizability.check import check_history
+from capstan.history.record import Recorder
+from cluster.base.errors import StatusError
+from cluster.world.interface import eventually
 from store.engines.etcd.client import EtcdClient
 from store.mvcc.values import Compare, Event, Put
 from tests.proc.etcd_servers import EtcdServers, servers

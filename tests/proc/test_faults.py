@@ -15,17 +15,17 @@ from types import SimpleNamespace
 import pytest
 import zmq
 
-from cluster._world.faults import Partition, to_data
-from cluster._world.interface import Spec, eventually
-from cluster._world.journal import DELIVER, DROP, SEND, read
-from cluster._world.proc.journal import Journal
-from cluster._world.proc.supervisor.control_protocol import encode_frame
-from cluster._world.proc.transport import network_state, peer_socket
-from cluster._world.proc.transport.bus import BusOptions, ZmqBus
-from cluster._world.proc.transport.curve_auth import CurveAuth
-from cluster._world.proc.transport.network_state import NetworkState, VersionPage
-from cluster._world.proc.world import ProcWorld
-from cluster._world.wire import encode
+from cluster.bus.wire import encode
+from cluster.bus.zeromq import network_state, peer_socket
+from cluster.bus.zeromq.bus import BusOptions, ZmqBus
+from cluster.bus.zeromq.curve_auth import CurveAuth
+from cluster.bus.zeromq.network_state import NetworkState, VersionPage
+from cluster.faults.rules import Partition, to_data
+from cluster.journal.records import DELIVER, DROP, SEND, read
+from cluster.proc.journal import Journal
+from cluster.proc.world import ProcWorld
+from cluster.supervisor.control_protocol import encode_frame
+from cluster.world.interface import Spec, eventually
 from tests.proc.harness import PATIENCE
 from tests.proc.trees import journal, pids, play, tree
 

@@ -6,10 +6,10 @@ from contextlib import ExitStack
 import pytest
 
 import capstan
-from cluster._base.addresses import dns_ip
-from cluster._library.connection.cluster_folder import load_spec
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.network import seccomp
+from capstan.connection.cluster_folder import load_spec
+from cluster.config.addresses import dns_ip
+from cluster.proc.layout import Layout
+from cluster.proc.network import seccomp
 from tests.kubectl.kubectl import Kubectl
 from tests.proc.harness import PATIENCE, Shell, shows
 from tests.subnets import SUBNET, reserve

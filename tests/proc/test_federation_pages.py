@@ -9,17 +9,20 @@ from pathlib import Path
 
 import pytest
 
-from cluster._entrances.ui import clicks, operations, replay, runs, server
-from cluster._entrances.ui.draft import Draft
-from cluster._entrances.ui.picture import Picture
-from cluster._experiments.checkers.registry import evaluate
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.report import availability, failover_clocks, federation, hosts, page_data
-from cluster._experiments.report.beliefs import Beliefs
-from cluster._experiments.report.explanation import explain
-from cluster._experiments.report.page import render_report, run_facts
-from cluster._experiments.report.summary import summary
-from cluster._experiments.scenario import reader
+from capstan.checkers.registry import evaluate
+from capstan.execution.runner import simulate
+from capstan.federation import report as federation
+from capstan.report import availability
+from capstan.report.beliefs import Beliefs
+from capstan.report.diagrams import failover_clocks, hosts, page_data
+from capstan.report.explanation import explain
+from capstan.report.page import render_report, run_facts
+from capstan.report.summary import summary
+from capstan.scenario import reader
+from capstan.ui import clicks, operations, runs, server
+from capstan.ui.draft import Draft
+from capstan.ui.view import replay
+from capstan.ui.view.picture import Picture
 from tests.proc.harness import PATIENCE
 from tests.proc.test_ui import LAPTOP, MARKUP, Tab
 
@@ -192,7 +195,7 @@ def go_to(tab, time):
 def test_chromium_draws_the_groups_and_a_click_names_its_cluster(recorded, history, tmp_path, monkeypatch):
     scenario, run, verdict = recorded
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("cluster._experiments.execution.run_directory.load", lambda folder: (run, None))
+    monkeypatch.setattr("capstan.execution.recording.run_directory.load", lambda folder: (run, None))
     clicked = []
 
     async def branch(id, time, entry):

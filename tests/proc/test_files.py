@@ -9,13 +9,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster._world.journal import read
-from cluster._world.proc.disk import disk as disk_module
-from cluster._world.proc.disk.disk import ProcDisk
-from cluster._world.proc.disk.paths import ASIDE
-from cluster._world.proc.journal import Journal
-from cluster._world.proc.supervisor.control_protocol import MAX_CONTROL, FrameReader, encode_frame
-from cluster._world.wire import WireError
+from cluster.bus.wire import WireError
+from cluster.journal.records import read
+from cluster.proc.disk import disk as disk_module
+from cluster.proc.disk.disk import ProcDisk
+from cluster.proc.disk.paths import ASIDE
+from cluster.proc.journal import Journal
+from cluster.supervisor.control_protocol import MAX_CONTROL, FrameReader, encode_frame
 
 
 def test_a_journal_is_capped_and_keeps_one_older_file(tmp_path: Path) -> None:

@@ -6,8 +6,8 @@ import signal
 import pytest
 
 from capstan import Cluster
-from cluster._base.errors import UsageError
-from cluster._base.state_search import ROOT_VARIABLE
+from cluster.base.errors import UsageError
+from cluster.base.files.state_search import ROOT_VARIABLE
 from tests.proc.harness import Shell, running
 
 pytestmark = pytest.mark.proc

@@ -2,8 +2,8 @@
 
 import pytest
 
-from cluster._entrances.cli.main import main
-from cluster._entrances.cli.tour_parts import shop, steps
+from capstan.cli.main import main
+from capstan.cli.tour_parts import shop, steps
 from tests.proc.harness import SMALL, Command, running
 
 pytestmark = pytest.mark.proc

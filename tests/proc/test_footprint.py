@@ -7,12 +7,12 @@ import sys
 
 import pytest
 
-from cluster._library.connection.component_logs import ComponentLog
-from cluster._library.experiments import run_folders
-from cluster._world.proc import journal
-from cluster._world.proc.boots import BootCounter
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.retention import Retention, clear_old
+from capstan.connection.component_logs import ComponentLog
+from capstan.runs import run_folders
+from cluster.proc import journal
+from cluster.proc.boots import BootCounter
+from cluster.proc.layout import Layout
+from cluster.proc.retention import Retention, clear_old
 
 pytestmark = pytest.mark.proc
 
@@ -85,7 +85,7 @@ def test_a_journal_goes_on_after_a_full_disk_has_torn_a_record(layout, monkeypat
 
 def test_a_log_has_five_files_that_read_as_one(layout):
     code = (
-        "import sys; from cluster._world.proc import text_log as t; t.MAX_BYTES = 500\n"
+        "import sys; from cluster.proc import text_log as t; t.MAX_BYTES = 500\n"
         "t.configure('h', 'info', sys.argv[1])\n"
         "for i in range(200): t.logger.info('%d', i)\n"
         "print(200)"

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from cluster._experiments.campaign.fork_pool import ForkPool
-from cluster._experiments.campaign.job import Task
-from cluster._experiments.campaign.worker_process import ROOT
+from capstan.campaign.fork_pool import ForkPool
+from capstan.campaign.job import Task
+from capstan.campaign.worker_process import ROOT
 
 pytestmark = pytest.mark.proc
-JOB = "tests.cluster.experiments.campaign.forked_job:stages"
+JOB = "tests.capstan.campaign.forked_job:stages"
 
 
 @pytest.fixture
@@ -94,7 +94,7 @@ def test_a_task_that_hangs_is_ended(pool, tmp_path, monkeypatch):
 
 OWNER = f"""
 import contextlib, signal, sys
-from cluster._experiments.campaign.fork_pool import ForkPool, Task
+from capstan.campaign.fork_pool import ForkPool, Task
 signal.signal(signal.SIGINT, signal.default_int_handler)
 with contextlib.closing(ForkPool({JOB!r}, 1)) as pool:
     pool.put([Task(0, variant=dict(checkpoints=["a"], name="hang", folder=sys.argv[1]))])

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from cluster._base.libraries import ROOT
+from cluster.base.libraries import ROOT
 from tests.proc.harness import PATIENCE
 
 pytestmark = pytest.mark.proc

@@ -11,12 +11,12 @@ import zmq
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from cluster._world.interface import Spec
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.supervisor.control_protocol import call_blocking
-from cluster._world.proc.world import ProcWorld
-from cluster._world.rpc import Rpc
-from cluster._world.wire import encode
+from cluster.bus.rpc import Rpc
+from cluster.bus.wire import encode
+from cluster.proc.layout import Layout
+from cluster.proc.world import ProcWorld
+from cluster.supervisor.control_protocol import call_blocking
+from cluster.world.interface import Spec
 from tests.proc.harness import PATIENCE, until
 from tests.proc.trees import journal, pids, play, tree
 

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster._library.connection.running_cluster import RunningCluster
-from cluster._world.proc.launch import down
+from capstan.connection.running_cluster import RunningCluster
+from cluster.proc.launch import down
 from tests.proc.harness import PATIENCE, running, until
 from tests.proc.transcripts import Step, clone_in, in_world, steps_of
 

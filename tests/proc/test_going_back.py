@@ -13,10 +13,10 @@ from contextlib import closing
 import pytest
 
 import capstan
-from cluster._experiments.scenario import files
-from cluster._library.simulation import progress
-from cluster._library.simulation.files import INPUTS, OTHER_OUTCOME, SETTINGS
-from cluster._world.proc.platform import can_fork_safely
+from capstan.scenario import files
+from capstan.simulation import progress
+from capstan.simulation.files import INPUTS, OTHER_OUTCOME, SETTINGS
+from cluster.proc.platform import can_fork_safely
 from tests.cluster.own_hosts import programs
 from tests.proc.harness import PATIENCE, Shell, until
 from tests.proc.test_simulated_cluster import kubectl, now, simulated

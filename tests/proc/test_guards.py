@@ -8,8 +8,8 @@ from contextlib import ExitStack, closing
 
 import pytest
 
-from cluster._world.proc.network.cookies import new_cookie
-from cluster._world.proc.network.guards import Guards
+from cluster.proc.network.cookies import new_cookie
+from cluster.proc.network.guards import Guards
 
 pytestmark = [pytest.mark.proc, pytest.mark.skipif(sys.platform != "linux", reason="only Linux has guards")]
 IP_LOCAL_PORT_RANGE = 51

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from cluster._entrances.cli.main import main
-from cluster._entrances.gym import state as gym_state
+from capstan.cli.main import main
+from capstan.gym import state as gym_state
 from tests.proc.harness import until
 from tests.subnets import free_subnet
 
@@ -22,7 +22,7 @@ def test_a_round_from_the_unannounced_strike_to_the_explanation(tmp_path, monkey
     monkeypatch.chdir(tmp_path)
     where = tmp_path / ".capstan" / "gym"
     with free_subnet() as subnet:
-        monkeypatch.setattr("cluster._entrances.cli.gym.free_subnet", lambda name: subnet)
+        monkeypatch.setattr("capstan.cli.course.gym.free_subnet", lambda name: subnet)
         try:
             assert gym("--incident apiserver-errors --seed 1 --calm 1s")[0] == 0
             until(lambda: gym_state.load(where).struck is not None, "a strike in the background")

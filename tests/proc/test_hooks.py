@@ -16,9 +16,9 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
-from cluster._kubernetes.apiserver.outbound.webhook_calls import WebhookEndpoint
-from cluster._kubernetes.apiserver.rest.webhook_client import MAX_RESPONSE_BYTES, WebhookClient
-from cluster._kubernetes.pki.ca import CertificateKeyPair, Subject, create_ca, issue_certificate
+from cluster.apiserver.outbound.webhook_calls import WebhookEndpoint
+from cluster.apiserver.rest.webhook_client import MAX_RESPONSE_BYTES, WebhookClient
+from cluster.pki.ca import CertificateKeyPair, Subject, create_ca, issue_certificate
 from tests.proc.harness import PATIENCE
 
 pytestmark = pytest.mark.proc

@@ -14,14 +14,14 @@ from typing import Any
 
 import pytest
 
-from cluster._base.addresses import API_PORT, BALANCER, machine_ip
-from cluster._kubernetes.apiserver.rest.http_messages import HttpRequest
-from cluster._kubernetes.apiserver.rest.serialization.protobuf import MEDIA
-from cluster._kubernetes.pki.ca import Subject, issue_certificate
-from cluster._kubernetes.pki.token_keys import TokenKeys, new_signing_key
-from tests.cluster.kubernetes.apiserver.rest.request_generator import Maker
-from tests.cluster.kubernetes.apiserver.rest.serialization.aliases import bomb
-from tests.cluster.kubernetes.apiserver.rest.valid_objects import SOUND
+from cluster.apiserver.rest.http_messages import HttpRequest
+from cluster.apiserver.rest.serialization.protobuf import MEDIA
+from cluster.config.addresses import API_PORT, BALANCER, machine_ip
+from cluster.pki.ca import Subject, issue_certificate
+from cluster.pki.token_keys import TokenKeys, new_signing_key
+from tests.cluster.apiserver.rest.request_generator import Maker
+from tests.cluster.apiserver.rest.serialization.aliases import bomb
+from tests.cluster.apiserver.rest.valid_objects import SOUND
 from tests.proc.harness import PATIENCE, running, until
 from tests.proc.test_https_server import MAPS, HttpsClient, post, request
 from tests.proc.trees import pids

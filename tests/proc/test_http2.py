@@ -13,13 +13,13 @@ from h2 import events
 from h2.config import H2Configuration
 from h2.connection import H2Connection
 
-from cluster._base import http2
-from cluster._base.addresses import API_PORT, BALANCER, machine_ip
-from cluster._kubernetes.apiserver.outbound.backends import CallFailed
-from cluster._kubernetes.apiserver.rest import response_writers
-from cluster._kubernetes.apiserver.rest.http2.connection import Http2Connection, Http2Server
-from cluster._kubernetes.apiserver.rest.http_messages import ForwardedResponse, HttpResponse, StreamingResponse
-from cluster._world.interface import eventually
+from cluster.apiserver.outbound.backends import CallFailed
+from cluster.apiserver.rest import response_writers
+from cluster.apiserver.rest.http2.connection import Http2Connection, Http2Server
+from cluster.apiserver.rest.http_messages import ForwardedResponse, HttpResponse, StreamingResponse
+from cluster.base import http2
+from cluster.config.addresses import API_PORT, BALANCER, machine_ip
+from cluster.world.interface import eventually
 from tests.proc.harness import PATIENCE, running
 from tests.subnets import SUBNET
 

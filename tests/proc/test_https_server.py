@@ -17,9 +17,9 @@ from typing import Any
 import aiohttp
 import pytest
 
-from cluster._base.addresses import API_PORT, machine_ip
-from cluster._kubernetes.pki.ca import CertificateKeyPair, Subject, create_ca, issue_certificate
-from cluster._kubernetes.pki.certificate_store import CertificateStore
+from cluster.config.addresses import API_PORT, machine_ip
+from cluster.pki.ca import CertificateKeyPair, Subject, create_ca, issue_certificate
+from cluster.pki.certificate_store import CertificateStore
 from tests.kubectl.kubectl import Kubectl
 from tests.kubectl.row import row
 from tests.proc.harness import PATIENCE, Shell, running, until

@@ -10,20 +10,24 @@ pytestmark = pytest.mark.slow
 ROOT = Path(__file__).resolve().parents[2]
 FOR_PROCESSES = (
     *("zmq", "uvloop", "aiohttp", "resource", "cryptography", "jwt", "psutil"),
-    *(f"cluster._world.proc.{name}" for name in ("launch", "world", "transport", "supervisor", "sandbox", "volumes")),
-    *(f"nodes._runtime.{name}" for name in ("forked", "process", "container_runtime", "programs")),
-    "cluster._library.lifecycle.boot",
-    "cluster._kubernetes.apiserver.rest.server",
+    *(f"cluster.proc.{name}" for name in ("launch", "world", "sandbox", "volumes")),
+    *("cluster.bus.zeromq", "cluster.supervisor"),
+    *(f"nodes.runtime.{name}" for name in ("forked", "process", "container_runtime", "programs")),
+    "capstan.lifecycle.boot",
+    "cluster.apiserver.rest.server",
 )
 FOR_LATER = (
     "yaml",
     "click",
     "ctypes",
-    "cluster._experiments.history.run",
-    *(f"cluster._experiments.{name}" for name in ("report", "why", "checkers.checker", "scenario.reader")),
-    *(f"cluster._experiments.execution.{name}" for name in ("injector", "conditions", "nemesis.registry", "workloads")),
-    "nodes._kubelet.podworker",
-    "nodes._runtime.simulated_program",
+    "capstan.history.run",
+    *(f"capstan.{name}" for name in ("report", "why", "checkers.checker", "scenario.reader")),
+    *(
+        f"capstan.{name}"
+        for name in ("nemesis.injector", "execution.conditions.evaluation", "nemesis.actions.registry", "workloads")
+    ),
+    "nodes.kubelet.podworker",
+    "nodes.runtime.simulated.program",
 )
 """These come with the first option, manifest, pod, condition or fault."""
 SMALL_PARTS = ("layout", "platform", "platform.endpoints", "remove_tree")
@@ -41,21 +45,21 @@ def loaded_by(program):
 
 def needless(loaded):
     """The loaded modules that only real processes need."""
-    of_processes = {name for name in loaded if name.startswith("cluster._world.proc.")}
-    return (loaded & {*FOR_PROCESSES, "ctypes"} | of_processes) - {f"cluster._world.proc.{n}" for n in SMALL_PARTS}
+    of_processes = {name for name in loaded if name.startswith("cluster.proc.")}
+    return (loaded & {*FOR_PROCESSES, "ctypes"} | of_processes) - {f"cluster.proc.{n}" for n in SMALL_PARTS}
 
 
 @pytest.mark.fast
 def test_a_simulated_cluster_starts_without_what_it_does_not_use():
     loaded = loaded_by("import capstan\ncapstan.Cluster.simulated().close()")
-    assert "nodes._kubelet.component" in loaded
+    assert "nodes.kubelet.component" in loaded
     assert loaded & set(FOR_LATER) == set()
     assert needless(loaded) == set()
 
 
 def test_a_simulated_run_does_without_the_world_of_processes():
     loaded = loaded_by("import capstan\ncapstan.run('failover-off', world='sim')")
-    assert "nodes._kubelet.podworker" in loaded
+    assert "nodes.kubelet.podworker" in loaded
     assert needless(loaded) == set()
 
 
@@ -75,30 +79,30 @@ with capstan.Cluster.simulated(seed=3, workers=2) as cluster:
     assert "worker-1 lost power" in cluster.why("deployment/web").headline
 """
     # An option such as `workers` is read by the table of all options of `up`, which imports these two.
-    assert needless(loaded_by(story)) <= {"cluster._world.proc.log_levels", "cluster._world.proc.machine_resolver"}
+    assert needless(loaded_by(story)) <= {"cluster.proc.log_levels", "cluster.proc.machine_resolver"}
 
 
 def test_the_process_of_a_simulated_cluster_loads_no_library_of_real_ones_before_kubectl_asks():
-    loaded = loaded_by("import cluster._library.simulation.server.process")
+    loaded = loaded_by("import capstan.simulation.server.process")
     assert loaded & {"zmq", "uvloop", "aiohttp", "cryptography", "jwt", "psutil", "yaml"} == set()
 
 
 def test_simulated_traffic_does_without_the_sockets_of_the_real_data_path():
-    loaded = loaded_by("import nodes._network.datapath.computed")
-    assert "nodes._network.datapath.simulated" in loaded
+    loaded = loaded_by("import nodes.network.datapath.computed")
+    assert "nodes.network.datapath.simulated" in loaded
     # The router takes one constant from there.
-    assert needless(loaded) <= {"cluster._world.proc.netns", "cluster._world.proc.netns.client"}
+    assert needless(loaded) <= {"cluster.proc.netns", "cluster.proc.netns.client"}
 
 
-@pytest.mark.parametrize("planted", ["cluster._world.proc.disk.paths", "resource"])
+@pytest.mark.parametrize("planted", ["cluster.proc.disk.paths", "resource"])
 def test_a_planted_import_of_the_world_of_processes_is_found(planted):
     assert planted in needless(loaded_by(f"import {planted}"))
 
 
 def test_short_commands_and_the_fork_server_do_without_psutil():
     program = """
-import cluster._world.proc.__main__
-from cluster._entrances.cli.main import cli
+import cluster.proc.__main__
+from capstan.cli.main import cli
 for name in ("get", "status", "why", "down"):
     assert cli.get_command(None, name)
 """
@@ -110,11 +114,11 @@ def test_the_names_of_unused_modules_exist():
 
 
 def test_the_fork_server_has_what_components_import_late():
-    loaded = loaded_by("from cluster._kubernetes.topology import MODULES\nfor name in MODULES: __import__(name)")
+    loaded = loaded_by("from cluster.topology import MODULES\nfor name in MODULES: __import__(name)")
     late = {
-        *(f"nodes._kubelet.{name}" for name in ("podworker", "recovery")),
-        *(f"nodes._runtime.{name}" for name in ("container_runtime", "process", "simulated_program", "volume_folders")),
-        *("nodes._proxy.health", "cluster._world.proc.network.link", "cluster._world.proc.supervisor.control_protocol"),
+        *(f"nodes.kubelet.{name}" for name in ("podworker", "storage.recovery")),
+        *(f"nodes.runtime.{name}" for name in ("container_runtime", "process", "simulated.program", "volume_folders")),
+        *("nodes.proxy.health", "cluster.proc.network.link", "cluster.supervisor.control_protocol"),
         "email.utils",
     }
     assert late - loaded == set()

@@ -10,9 +10,9 @@ from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 from yarl import URL
 
-from nodes._addons.ingress.forward import MAX_BODY, Forwarder, backend_session
-from nodes._addons.ingress.routes import PREFIX, Backend, Match, Policy, Rule
-from nodes._addons.ingress.table import IngressTable
+from nodes.addons.ingress.forward import MAX_BODY, Forwarder, backend_session
+from nodes.addons.ingress.routes import PREFIX, Backend, Match, Policy, Rule
+from nodes.addons.ingress.table import IngressTable
 from tests.nodes.proxy.objects import endpoint, service, slice_of
 
 pytestmark = pytest.mark.proc

@@ -13,12 +13,12 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base import compiled
-from cluster._experiments.campaign.dask_pool import source
-from cluster._experiments.execution.run_directory import load
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.scenario import files
-from cluster._world.proc.process_table import root_processes
+from capstan.campaign.dask_pool import source
+from capstan.execution.recording.run_directory import load
+from capstan.execution.runner import simulate
+from capstan.scenario import files
+from cluster.base import compiled
+from cluster.proc.process_table import root_processes
 from tests.proc.harness import Shell
 from tests.proc.test_shipped_scenarios import outcomes
 
@@ -121,7 +121,7 @@ def test_the_shop_is_shipped_whole(installed: Installed) -> None:
 
 
 def test_dask_takes_the_wheel_for_the_same_capstan(installed: Installed) -> None:
-    ask = "from cluster._experiments.campaign.dask_pool import source; print(source())"
+    ask = "from capstan.campaign.dask_pool import source; print(source())"
     assert _done([str(installed.programs / "python"), "-c", ask], installed.folder).stdout.strip() == source()
 
 

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.address_plan import PRIVATE
-from cluster._library.connection.cluster_folder import load_spec
-from cluster._library.spec.runtime_choice import why_unguarded
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.sandbox import support
+from capstan.connection.cluster_folder import load_spec
+from capstan.lifecycle.options.runtime_choice import why_unguarded
+from cluster.config.address_plan import PRIVATE
+from cluster.proc.layout import Layout
+from cluster.proc.sandbox import support
 from tests.pod_networks import inside_own_network
 from tests.proc.harness import PATIENCE, Shell, shows
 from tests.proc.marked_pod import CLIENT, LISTER, MARK, SERVERS

@@ -11,9 +11,9 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from capstan import Cluster
-from cluster._base.addresses import KUBELET_PORT, machine_ip
-from cluster._kubernetes.pki.ca import Subject, create_ca, issue_certificate
-from cluster._kubernetes.pki.certificate_store import CertificateStore
+from cluster.config.addresses import KUBELET_PORT, machine_ip
+from cluster.pki.ca import Subject, create_ca, issue_certificate
+from cluster.pki.certificate_store import CertificateStore
 from tests.proc.traffic import NEVER
 from tests.subnets import SUBNET
 

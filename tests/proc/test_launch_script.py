@@ -20,8 +20,8 @@ import pytest
 from packaging.requirements import Requirement
 
 import launch
-from cluster._base.libraries import OLDEST_PYTHON, ROOT, clone_project, unmet
-from cluster._entrances.cli.startup import installer, interpreter, source_builds
+from capstan.cli.startup import installer, interpreter, source_builds
+from cluster.base.libraries import OLDEST_PYTHON, ROOT, clone_project, unmet
 from tests.proc.harness import PATIENCE, until
 
 pytestmark = pytest.mark.proc
@@ -125,7 +125,7 @@ def test_a_python_with_the_libraries_is_used_as_it_is(machine):
 
 @pytest.mark.fast
 def test_an_installed_package_installs_nothing(tmp_path, monkeypatch):
-    monkeypatch.setattr("cluster._base.libraries.ROOT", tmp_path)
+    monkeypatch.setattr("cluster.base.libraries.ROOT", tmp_path)
     monkeypatch.setattr(interpreter, "unmet", list)
     monkeypatch.setattr(installer.Environment, "install", lambda *_, **__: pytest.fail("it installs"))
     interpreter.ensure_libraries(str(tmp_path / ".venv"))
@@ -162,7 +162,7 @@ def test_the_program_of_an_older_environment_refuses_before_it_imports_anything(
 
 def test_the_build_backend_names_the_python_that_it_needs(machine):
     machine.pretend("sys.version_info = (3, 13, 0)")
-    status, _, (*_, sentence) = ended(machine.start("python3 -m cluster._base.compiled.backend"))
+    status, _, (*_, sentence) = ended(machine.start("python3 -m cluster.base.compiled.backend"))
     assert (status, "Python 3.15" in sentence) == (1, True)
 
 
@@ -184,9 +184,9 @@ def test_all_files_require_the_same_python_and_the_same_node():
         "cluster/__init__.py",
         ".devcontainer/Dockerfile",
         "Makefile",
-        "cluster/_course/labs/autograder.py",
+        "capstan/course/labs/autograder.py",
     ]
-    text = "".join((ROOT / name).read_text() for name in (*pages, *programs, "cluster/_entrances/browser/site.py"))
+    text = "".join((ROOT / name).read_text() for name in (*pages, *programs, "capstan/browser/site.py"))
     assert set(re.findall(r"(?i)python[ :=>]*(3\.\d+)\b(?!\.\d)", text)) == {python}
     assert set(re.findall(r"(?:Node\.js |node:)(\d+)", text)) == {node}
 

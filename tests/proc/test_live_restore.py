@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from cluster._world.proc import disk_swap
-from cluster._world.proc.launch import take_folder
-from cluster._world.proc.layout import Layout
+from cluster.proc import disk_swap
+from cluster.proc.launch import take_folder
+from cluster.proc.layout import Layout
 from tests.proc.harness import SMALL, Shell, until
 from tests.proc.test_simulated_cluster import kubectl
 from tests.subnets import SUBNET

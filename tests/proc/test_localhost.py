@@ -16,12 +16,12 @@ from contextlib import ExitStack, suppress
 
 import pytest
 
-from cluster._base.addresses import MACHINE_LOCALHOST
-from cluster._world.proc.netns.client import PodNetwork, open_connection
-from cluster._world.proc.netns.entering import enter_pod
-from cluster._world.proc.network import link, seccomp
-from cluster._world.proc.network.interceptor import Interceptor, Origin, _Caller
-from cluster._world.proc.network.ports import is_taken
+from cluster.config.addresses import MACHINE_LOCALHOST
+from cluster.proc.netns.client import PodNetwork, open_connection
+from cluster.proc.netns.entering import enter_pod
+from cluster.proc.network import link, seccomp
+from cluster.proc.network.interceptor import Interceptor, Origin, _Caller
+from cluster.proc.network.ports import is_taken
 from tests.lanes import ROOT
 from tests.proc.harness import until
 from tests.subnets import SUBNET, free_ports
@@ -168,7 +168,7 @@ def netns_server(tmp_path_factory, pod_network):
         yield None
         return
     path = tmp_path_factory.mktemp("run") / "netns.sock"
-    code = f"from cluster._world.proc.netns import server\nserver.start({str(path)!r}, 1)\nopen(0).read()"
+    code = f"from cluster.proc.netns import server\nserver.start({str(path)!r}, 1)\nopen(0).read()"
     with subprocess.Popen([sys.executable, "-c", code], stdin=subprocess.PIPE, cwd=ROOT):
         until(lambda: accepts(path))
         yield path
@@ -393,7 +393,7 @@ def test_a_connect_that_a_signal_ends_does_not_seem_to_succeed(intercepted, port
 
 
 def test_a_second_listener_is_noticed_before_a_pod_needs_one():
-    code = "from cluster._world.proc.network import seccomp\nseccomp.install()\nprint(seccomp.unavailable())"
+    code = "from cluster.proc.network import seccomp\nseccomp.install()\nprint(seccomp.unavailable())"
     assert "networkingMode=nat" in subprocess.check_output([sys.executable, "-c", code], text=True)
 
 

@@ -10,8 +10,8 @@ from contextlib import ExitStack
 import pymysql
 import pytest
 
-from nodes._runtime.programs import postgres
-from nodes._runtime.programs.sql import Databases, statements
+from nodes.runtime.programs import postgres
+from nodes.runtime.programs.sql import Databases, statements
 from tests.subnets import free_ports
 
 pytestmark = pytest.mark.proc
@@ -29,7 +29,7 @@ def start(tmp_path):
                 (tmp_path / path).write_text(text)
             (port,) = free_ports(1)
             env |= {"HOME": str(tmp_path), "CAPSTAN_LISTEN_PORT": str(port), "PATH": os.defpath}
-            code = f"import sys; from nodes._runtime.programs.{module} import main; sys.exit(main(sys.argv))"
+            code = f"import sys; from nodes.runtime.programs.{module} import main; sys.exit(main(sys.argv))"
             words = [sys.executable, "-u", "-c", code, *args]
             process = subprocess.Popen(words, env=env, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
             stack.enter_context(process)

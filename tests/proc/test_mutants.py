@@ -8,9 +8,9 @@ from contextlib import ExitStack
 
 import pytest
 
-from cluster._experiments.execution import run_directory
-from cluster._world.proc.network import seccomp
-from cluster._world.proc.volumes.servers import unavailable
+from capstan.execution.recording import run_directory
+from cluster.proc.network import seccomp
+from cluster.proc.volumes.servers import unavailable
 from tests.proc.harness import Shell, until
 from tests.scenarios.mutants import registers, rule
 from tests.scenarios.mutants.experiments import EXPERIMENTS, LOCALHOST, MANIFEST, SYNCING, manifest

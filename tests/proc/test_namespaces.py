@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from cluster._containers.images.load import load
-from cluster._containers.images.registry import REGISTRY, Registry
-from cluster._world.interface import eventually
-from cluster._world.proc.sandbox import namespaces, support
-from nodes._runtime.container_runtime import ContainerRuntime
-from nodes._runtime.interface import ContainerKey, ContainerSpec, Isolation, Mount, RuntimeFailure, Volume
-from nodes._runtime.volume_folders import VolumeFolders
+from cluster.proc.sandbox import namespaces, support
+from cluster.world.interface import eventually
+from nodes.images.load import load
+from nodes.images.registry import REGISTRY, Registry
+from nodes.runtime.container_runtime import ContainerRuntime
+from nodes.runtime.interface import ContainerKey, ContainerSpec, Isolation, Mount, RuntimeFailure, Volume
+from nodes.runtime.volume_folders import VolumeFolders
 from tests import debian_images
 from tests.proc import test_containers
 from tests.proc.harness import PATIENCE

@@ -4,8 +4,8 @@ import shutil
 
 import pytest
 
-from cluster._experiments.scenario.parse_context import SHIPPED
-from cluster._world.proc.sandbox import support
+from capstan.scenario.parse_context import SHIPPED
+from cluster.proc.sandbox import support
 from tests.proc.harness import Shell
 
 pytestmark = [

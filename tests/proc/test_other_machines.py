@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from cluster._world.proc.sandbox.support import APPARMOR
+from cluster.proc.sandbox.support import APPARMOR
 
 pytestmark = pytest.mark.proc
 

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._kubernetes.apiserver.outbound import transport
-from cluster._kubernetes.apiserver.outbound.backends import Backend, CallFailed
-from cluster._kubernetes.apiserver.outbound.messages import Request, read_json
+from cluster.apiserver.outbound import transport
+from cluster.apiserver.outbound.backends import Backend, CallFailed
+from cluster.apiserver.outbound.messages import Request, read_json
 
 pytestmark = pytest.mark.proc
 

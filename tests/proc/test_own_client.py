@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from cluster._experiments.checkers.application import application_of
-from cluster._experiments.execution import run_directory
-from cluster._world.proc.network import seccomp
-from cluster._world.proc.supervisor import command as forked
-from cluster._world.proc.supervisor.container_protocol import ClientRequest
-from cluster._world.proc.supervisor.control_protocol import encode_frame
+from capstan.checkers.application import application_of
+from capstan.execution.recording import run_directory
+from cluster.proc.network import seccomp
+from cluster.supervisor.containers import command as forked
+from cluster.supervisor.containers.protocol import ClientRequest
+from cluster.supervisor.control_protocol import encode_frame
 from tests.proc.harness import Shell, running, until
 
 pytestmark = [pytest.mark.proc, pytest.mark.skipif(bool(seccomp.unavailable()), reason="seccomp is forbidden")]

@@ -9,16 +9,16 @@ from contextlib import suppress
 import pytest
 
 from bench.scale import deployment
-from cluster._base.errors import StatusError
-from cluster._entrances.cli.main import main
-from cluster._library.connection.running_cluster import RunningCluster
-from cluster._world.faults import Bandwidth, Corrupt, Delay, DropNth, Duplicate, KillAfter, Loss, Partition, Reorder
-from cluster._world.interface import Spec, eventually
-from cluster._world.proc.journal import read_one
-from cluster._world.proc.launch import down, launch
-from cluster._world.proc.supervisor.packs import REGISTERING
-from cluster._world.proc.world import ProcWorld
-from cluster._world.rpc import Rpc
+from capstan.cli.main import main
+from capstan.connection.running_cluster import RunningCluster
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.faults.rules import Bandwidth, Corrupt, Delay, DropNth, Duplicate, KillAfter, Loss, Partition, Reorder
+from cluster.proc.journal import read_one
+from cluster.proc.launch import down, launch
+from cluster.proc.world import ProcWorld
+from cluster.supervisor.packs import REGISTERING
+from cluster.world.interface import Spec, eventually
 from tests.subnets import free_subnet
 
 pytestmark = pytest.mark.proc

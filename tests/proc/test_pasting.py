@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._experiments.execution.run_directory import load
+from capstan.execution.recording.run_directory import load
 
 pytestmark = pytest.mark.proc
 

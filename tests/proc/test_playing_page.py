@@ -4,7 +4,7 @@ import signal
 
 import pytest
 
-from tests.cluster.library.simulation.test_rehearsal import write_finding
+from tests.capstan.simulation.test_rehearsal import write_finding
 from tests.proc.harness import PATIENCE, Shell
 from tests.proc.test_static_page import at_stop
 from tests.proc.test_ui import Tab

@@ -8,9 +8,9 @@ import subprocess
 import pytest
 
 import capstan
-from cluster._base.errors import UsageError
-from cluster._experiments.execution import pod_answers
-from cluster._experiments.scenario import pod_query
+from capstan.execution.conditions import pod_answers
+from capstan.scenario.targets import pod_query
+from cluster.base.errors import UsageError
 from tests.proc.harness import PATIENCE, running
 
 pytestmark = pytest.mark.proc

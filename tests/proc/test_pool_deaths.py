@@ -4,8 +4,8 @@ import faulthandler
 import os
 import resource
 
-from cluster._experiments.campaign.job import Job
-from cluster._experiments.campaign.worker_process import WorkerProcess
+from capstan.campaign.job import Job
+from capstan.campaign.worker_process import WorkerProcess
 
 
 def crash(arguments):

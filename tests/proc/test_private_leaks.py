@@ -12,11 +12,11 @@ from contextlib import suppress
 
 import pytest
 
-from cluster._base.address_plan import PRIVATE_RANGES, ROUTER, USERS_MACHINE
-from cluster._base.errors import StatusError
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.network.client import connect
-from cluster._world.proc.network.resolver import resolve
+from cluster.base.errors import StatusError
+from cluster.config.address_plan import PRIVATE_RANGES, ROUTER, USERS_MACHINE
+from cluster.proc.layout import Layout
+from cluster.proc.network.client import connect
+from cluster.proc.network.resolver import resolve
 from tests.kubectl.kubectl import Kubectl
 from tests.proc.harness import until
 from tests.proc.own_network import ELSEWHERE

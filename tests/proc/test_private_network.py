@@ -18,11 +18,11 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.address_plan import ROUTER, USERS_MACHINE
-from cluster._base.addresses import MACHINE_NAME, machine_ip
-from cluster._world import faults
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.netns import client as netns
+from cluster.config.address_plan import ROUTER, USERS_MACHINE
+from cluster.config.addresses import MACHINE_NAME, machine_ip
+from cluster.faults import rules as faults
+from cluster.proc.layout import Layout
+from cluster.proc.netns import client as netns
 from tests.kubectl.kubectl import Kubectl
 from tests.kubectl.row import row
 from tests.lanes import ROOT

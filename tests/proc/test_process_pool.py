@@ -8,14 +8,14 @@ from contextlib import suppress
 
 import pytest
 
-from cluster._base.libraries import ROOT
+from cluster.base.libraries import ROOT
 from tests.proc.harness import PATIENCE
 
 pytestmark = pytest.mark.proc
 
 COMMAND = """
 import os, signal, sys, time
-from cluster._entrances.cli.process_pool import process_pool
+from capstan.cli.process_pool import process_pool
 
 def work():
     os.write(1, b"at work\\n")

@@ -38,13 +38,13 @@ def test_the_source_uses_no_optional_name():
         for path in (ROOT / package).rglob("*.py")
         for found in re.finditer(rf"\b({OPTIONAL})\b", path.read_text())
     ]
-    assert used == [], "call it through cluster/_world/proc/syscalls.py"
+    assert used == [], "call it through cluster/proc/syscalls.py"
 
 
 @pytest.mark.parametrize("kernel", ["", "syscalls._CLOSE_RANGE = -1"], ids=["recent", "without close_range"])
 def test_all_descriptors_are_closed_but_those_that_are_kept(kernel):
     code = f"""
-from cluster._world.proc import syscalls
+from cluster.proc import syscalls
 {kernel}
 for fd in (3, 4, 5, 6, 100, 900):
     os.dup2(1, fd)
@@ -55,11 +55,11 @@ print([fd for fd in range(1000) if os.path.lexists(f"/proc/self/fd/{{fd}}")])
 
 
 def test_the_ingress_loads_its_certificate():
-    done = without_optional_names("from nodes._addons.ingress.certificates import server_context; server_context(None)")
+    done = without_optional_names("from nodes.addons.ingress.certificates import server_context; server_context(None)")
     assert (done.returncode, done.stderr) == (0, "")
 
 
 def test_a_container_with_input_reports_how_its_command_ended(tmp_path):
-    code = "from nodes._runtime.programs.shim import main; sys.exit(main(sys.argv[1:]))"
+    code = "from nodes.runtime.programs.shim import main; sys.exit(main(sys.argv[1:]))"
     done = without_optional_names(code, str(tmp_path), "0", "0", "sh", "-c", "exit 7")
     assert (done.returncode, done.stderr) == (7, "")

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 import capstan
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.supervisor.control_protocol import call_blocking
+from cluster.proc.layout import Layout
+from cluster.supervisor.control_protocol import call_blocking
 from tests.proc.harness import PATIENCE, running, until
 
 pytestmark = pytest.mark.proc

@@ -14,12 +14,12 @@ from typing import Any
 import pytest
 import yaml
 
-from cluster._base import timers
-from cluster._base.config import PROFILES
-from cluster._base.errors import UsageError
-from cluster._base.timers import TIMERS
-from cluster._base.units import parse_duration
-from cluster._experiments.scenario.generated.other_defaults import OTHER_DEFAULTS
+from capstan.scenario.generated.other_defaults import OTHER_DEFAULTS
+from cluster.base.errors import UsageError
+from cluster.base.units import parse_duration
+from cluster.config import timers
+from cluster.config.spec import PROFILES
+from cluster.config.timers import TIMERS
 from tests.kubernetes_binaries import require_kubernetes
 
 pytestmark = pytest.mark.slow

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from cluster._experiments.execution import run_directory
+from capstan.execution.recording import run_directory
 from tests.proc.real_software import run_real
 
 pytestmark = [pytest.mark.proc, pytest.mark.soak]

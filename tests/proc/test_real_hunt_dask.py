@@ -10,23 +10,23 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._containers.images.reference import Reference
-from cluster._containers.images.registry import Registry
-from cluster._containers.images.tree_copy import batches
-from cluster._entrances.cli.image import local_registry
-from cluster._experiments.campaign.job import Task
-from cluster._experiments.scenario import files
-from cluster._experiments.scenario.model import OwnClient
-from cluster._library.experiments.runs import load_run
-from cluster._library.real_hunt import job, on_dask, supplies, workspace
-from cluster._library.real_hunt.on_dask import DaskRuns
-from cluster._library.real_hunt.remote_job import STORE, check_client, relocated
-from cluster._library.real_hunt.workspace import WorkerLost, Workspace
-from cluster._world.proc.process_table import root_processes
-from tests.cluster.containers.images.test_load import tree
-from tests.cluster.containers.images.test_transfer import load_app
-from tests.cluster.survive.applications import SHIPPED
+from capstan.campaign.job import Task
+from capstan.cli.cluster.image import local_registry
+from capstan.hunt.real import job, on_dask, supplies, workspace
+from capstan.hunt.real.on_dask import DaskRuns
+from capstan.hunt.real.remote_job import STORE, check_client, relocated
+from capstan.hunt.real.workspace import WorkerLost, Workspace
+from capstan.runs.runs import load_run
+from capstan.scenario import files
+from capstan.scenario.model import OwnClient
+from cluster.base.errors import UsageError
+from cluster.proc.process_table import root_processes
+from nodes.images.reference import Reference
+from nodes.images.registry import Registry
+from nodes.images.tree_copy import batches
+from tests.capstan.survival.applications import SHIPPED
+from tests.nodes.images.test_load import tree
+from tests.nodes.images.test_transfer import load_app
 from tests.proc import test_campaign_dask
 from tests.proc.harness import Shell, until
 from tests.proc.real_software import load_images

@@ -5,10 +5,10 @@ import shutil
 
 import pytest
 
-from cluster._library.explanation.evidence import evidence_of_cluster
-from cluster._world.journal import frame
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.reason_files import ReasonFile, read_latest
+from capstan.why.gathering.evidence import evidence_of_cluster
+from cluster.journal.records import frame
+from cluster.proc.layout import Layout
+from cluster.proc.reason_files import ReasonFile, read_latest
 from tests.proc.harness import running, until
 
 

@@ -7,8 +7,8 @@ from contextlib import suppress
 
 import pytest
 
-from cluster._world.interface import Spec
-from cluster._world.rpc import Rpc
+from cluster.bus.rpc import Rpc
+from cluster.world.interface import Spec
 from tests.conformance.probe import Config
 from tests.proc.harness import PATIENCE
 from tests.proc.trees import play, tree

@@ -7,21 +7,21 @@ from typing import Any
 
 import pytest
 
-from cluster._entrances.cli.main import main
-from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
-from cluster._experiments.history.record import NEVER, Failure, Operation
-from cluster._experiments.history.run import Run
-from cluster._experiments.report import failover_clocks
-from cluster._experiments.report.compare import compare
-from cluster._experiments.report.counterexample import Limits
-from cluster._experiments.report.page import render_report
-from cluster._experiments.why.explainer import Explainer
-from cluster._experiments.why.loading import evidence_of_run
-from cluster._world.journal import JOURNAL_SPOOLING, Record
-from tests.cluster.experiments.report.runs import cluster_run, store_run, verdict
-from tests.cluster.experiments.report.test_chains import MARKUP, run_with_markup
-from tests.cluster.experiments.report.test_overview import many_services
-from tests.cluster.experiments.report.test_page import evil_finding, evil_run
+from capstan.checkers.registry import ManualCheckRequest, evaluate
+from capstan.cli.main import main
+from capstan.history.record import NEVER, Failure, Operation
+from capstan.history.run import Run
+from capstan.report.compare import compare
+from capstan.report.diagrams import failover_clocks
+from capstan.report.diagrams.counterexample import Limits
+from capstan.report.page import render_report
+from capstan.why.explainer import Explainer
+from capstan.why.loading import evidence_of_run
+from cluster.journal.records import JOURNAL_SPOOLING, Record
+from tests.capstan.report.diagrams.test_overview import many_services
+from tests.capstan.report.runs import cluster_run, store_run, verdict
+from tests.capstan.report.test_chains import MARKUP, run_with_markup
+from tests.capstan.report.test_page import evil_finding, evil_run
 from tests.cluster.own_hosts import programs
 from tests.proc.browser import Browser, chromium
 from tests.proc.harness import PATIENCE

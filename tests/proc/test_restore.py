@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from cluster._world.proc.network.ports import local_port
+from cluster.proc.network.ports import local_port
 from tests.proc.harness import Shell, running, until
 from tests.subnets import OTHER_SUBNET, SUBNET
 

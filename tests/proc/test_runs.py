@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from cluster._experiments.execution import run_directory
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.supervisor.control_protocol import call_blocking
-from cluster._world.proc.supervisor.os_process import is_alive
+from capstan.execution.recording import run_directory
+from cluster.proc.layout import Layout
+from cluster.supervisor.control_protocol import call_blocking
+from cluster.supervisor.os_process import is_alive
 from tests.proc.harness import Command, Shell, running, until
 
 pytestmark = pytest.mark.proc

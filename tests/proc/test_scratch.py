@@ -7,10 +7,10 @@ import sys
 
 import pytest
 
-from cluster._entrances.cli.main import main
-from cluster._world.proc.scratch import scratch_folder
-from cluster._world.proc.supervisor.os_process import descendants
-from tests.cluster.course.labs.folders import solve
+from capstan.cli.main import main
+from cluster.proc.scratch import scratch_folder
+from cluster.supervisor.os_process import descendants
+from tests.capstan.course.labs.folders import solve
 from tests.proc.harness import until
 
 pytestmark = pytest.mark.proc
@@ -20,7 +20,7 @@ def kill_when_busy(folder, *words):
     """Kills the command as soon as it has a temporary folder, and waits until that is gone."""
     temporary = folder / "tmp"
     temporary.mkdir()
-    program = "import sys; from cluster._entrances.cli.main import main; main(sys.argv[1:])"
+    program = "import sys; from capstan.cli.main import main; main(sys.argv[1:])"
     environment = {**os.environ, "TMPDIR": str(temporary)}
     with subprocess.Popen([sys.executable, "-c", program, "-C", folder, *words], env=environment) as command:
         try:

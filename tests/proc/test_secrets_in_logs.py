@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import capstan
-from cluster._entrances.ui.runs import Runs
+from capstan.ui.runs import Runs
 from tests.secret_search import files_with_values
 
 pytestmark = [pytest.mark.proc, pytest.mark.usefixtures("forked_clusters")]

@@ -5,8 +5,8 @@ import shutil
 
 import pytest
 
-from cluster._experiments.scenario import files
-from cluster._experiments.scenario.actions import ACTIONS
+from capstan.scenario import files
+from capstan.scenario.actions import ACTIONS
 from tests.proc.sequences import recipes
 from tests.proc.sequences.playing import Result, check_saving, clusters_in, play
 

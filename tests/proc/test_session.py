@@ -7,13 +7,13 @@ import socket
 import pytest
 import uvloop
 
-from cluster._world.interface import eventually
-from cluster._world.proc.sandbox import support
-from nodes._runtime.attachment import Attachment
-from nodes._runtime.container_runtime import ContainerRuntime
-from nodes._runtime.interface import RuntimeFailure
-from nodes._runtime.process import ProcessRuntime
-from nodes._runtime.programs.shim import SOCKET
+from cluster.proc.sandbox import support
+from cluster.world.interface import eventually
+from nodes.runtime.attachment import Attachment
+from nodes.runtime.container_runtime import ContainerRuntime
+from nodes.runtime.interface import RuntimeFailure
+from nodes.runtime.process import ProcessRuntime
+from nodes.runtime.programs.shim import SOCKET
 from tests.proc.harness import PATIENCE
 from tests.proc.test_containers import Bench, processes
 from tests.proc.test_containers import tree as tree

@@ -7,9 +7,9 @@ import json
 
 import pytest
 
-from cluster._experiments.execution import run_directory
-from cluster._world.proc.process_table import root_processes
-from tests.cluster.experiments.why.origins import assert_chains_reach_their_causes
+from capstan.execution.recording import run_directory
+from cluster.proc.process_table import root_processes
+from tests.capstan.why.origins import assert_chains_reach_their_causes
 from tests.proc.harness import Shell, until
 
 pytestmark = [pytest.mark.proc, pytest.mark.soak]

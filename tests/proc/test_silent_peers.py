@@ -4,7 +4,7 @@ from contextlib import closing
 
 import pytest
 
-from cluster._world.proc.netns import support
+from cluster.proc.netns import support
 from tests.proc import silent_peers
 
 pytestmark = [pytest.mark.proc, pytest.mark.skipif(not silent_peers.IP, reason="no ip (Debian: iproute2)")]

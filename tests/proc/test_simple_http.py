@@ -7,10 +7,10 @@ from random import Random
 
 import pytest
 
-from cluster._kubernetes.apiserver.component import HttpsConfig
-from cluster._kubernetes.apiserver.rest import server, simple_connection
-from cluster._kubernetes.apiserver.rest.http_messages import HttpResponse, StreamingResponse
-from cluster._world.interface import eventually
+from cluster.apiserver.component import HttpsConfig
+from cluster.apiserver.rest import server, simple_connection
+from cluster.apiserver.rest.http_messages import HttpResponse, StreamingResponse
+from cluster.world.interface import eventually
 from tests.proc.harness import PATIENCE
 from tests.subnets import free_ports
 

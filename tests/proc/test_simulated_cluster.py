@@ -18,12 +18,12 @@ from random import Random
 import pytest
 
 import capstan
-from cluster._base.errors import UsageError
-from cluster._entrances.gym import state as gym_state
-from cluster._experiments.scenario import files
-from cluster._library.simulation.files import SETTINGS
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.platform import can_fork_safely
+from capstan.gym import state as gym_state
+from capstan.scenario import files
+from capstan.simulation.files import SETTINGS
+from cluster.base.errors import UsageError
+from cluster.proc.layout import Layout
+from cluster.proc.platform import can_fork_safely
 from tests.cluster.own_hosts import programs
 from tests.mac import imitating
 from tests.proc import test_getting_started, test_readme

@@ -2,8 +2,8 @@
 
 import pytest
 
-from cluster._experiments.scenario import files
-from cluster._library.simulation.files import seconds_text
+from capstan.scenario import files
+from capstan.simulation.files import seconds_text
 from tests.proc.harness import PATIENCE, until
 from tests.proc.test_simulated_cluster import WEB, now, simulated
 from tests.proc.test_ui import Tab, serving

@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from cluster._containers.simulated.shell import STDERR, STDOUT, Surroundings, follow
+from nodes.container_model.shell import STDERR, STDOUT, Surroundings, follow
 
 pytestmark = pytest.mark.proc
 

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from cluster._entrances.cli import tour
-from cluster._entrances.cli.main import main
-from cluster._entrances.cli.tour_parts import shop, steps
-from cluster._entrances.python.handle import AsyncCluster
+from capstan.cli import tour
+from capstan.cli.main import main
+from capstan.cli.tour_parts import shop, steps
+from capstan.python.handle import AsyncCluster
 from tests.mac import imitating
 
 pytestmark = pytest.mark.proc

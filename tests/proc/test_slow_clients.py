@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from cluster._kubernetes.apiserver.component import HttpsConfig
-from cluster._kubernetes.apiserver.rest import server
-from cluster._kubernetes.apiserver.rest.http_messages import StreamingResponse
-from cluster._kubernetes.apiserver.rest.server import HttpsServer
+from cluster.apiserver.component import HttpsConfig
+from cluster.apiserver.rest import server
+from cluster.apiserver.rest.http_messages import StreamingResponse
+from cluster.apiserver.rest.server import HttpsServer
 from tests.subnets import free_ports
 
 pytestmark = pytest.mark.proc

@@ -5,7 +5,7 @@ from importlib import resources
 
 import pytest
 
-from cluster._entrances.ui.asset_files import asset_files
+from capstan.ui.asset_files import asset_files
 from tests.proc.harness import PATIENCE, Shell, running
 from tests.proc.test_simulated_cluster import WEB, simulated
 from tests.proc.test_simulated_page import CUT_OFF, SMALLEST_TEXT

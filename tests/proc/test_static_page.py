@@ -7,14 +7,14 @@ import shutil
 import pytest
 
 from bench._harness.static_page import FIRST_PICTURE, served
-from cluster._base.listing import matching
-from cluster._entrances.browser.moments import Moment, link_of, read_link
-from cluster._experiments.execution.source import version
-from cluster._experiments.scenario.parse_context import SHIPPED
-from cluster._library.simulation.files import seconds_text
-from tests.cluster.entrances.browser import commands, stories
-from tests.cluster.entrances.browser.tab import opened
-from tests.cluster.library.simulation.test_rehearsal import write_finding
+from capstan.browser.moments import Moment, link_of, read_link
+from capstan.execution.source import version
+from capstan.scenario.parse_context import SHIPPED
+from capstan.simulation.files import seconds_text
+from cluster.base.files.listing import matching
+from tests.capstan.browser import commands, stories
+from tests.capstan.browser.tab import opened
+from tests.capstan.simulation.test_rehearsal import write_finding
 from tests.proc.harness import PATIENCE, Shell
 from tests.proc.test_ui import MARKUP, Tab
 
@@ -38,7 +38,7 @@ OWN_LESSON = {
 def site_folder(tmp_path_factory):
     if not shutil.which("npm"):
         pytest.skip("needs npm")
-    from cluster._entrances.browser.site import write_site
+    from capstan.browser.site import write_site
 
     folder = tmp_path_factory.mktemp("site")
     source = write_finding(tmp_path_factory.mktemp("lessons"))
@@ -95,7 +95,7 @@ def leave_lesson(tab):
     tab.until(f"!document.querySelector('#lesson') && {FIRST_PICTURE}")
 
 
-@pytest.mark.soak  # tests/cluster/entrances/browser/test_lessons.py plays lessons without a browser
+@pytest.mark.soak  # tests/capstan/browser/test_lessons.py plays lessons without a browser
 def test_all_shipped_lessons_follow_one_another(tab):
     tab.press("#lesson-cap")
     for _ in matching(SHIPPED, "lesson-*.yaml"):
@@ -220,7 +220,7 @@ def test_a_host_that_fails_at_its_start_leaves_the_error_and_the_prompt(tab):
     assert tab.ask("document.querySelector('#line').value") == "restart no"
 
 
-@pytest.mark.soak  # each waits out a limit; tests/cluster/entrances/browser/test_mistakes.py has the parts
+@pytest.mark.soak  # each waits out a limit; tests/capstan/browser/test_mistakes.py has the parts
 @pytest.mark.parametrize(
     ("statement", "verdict"),
     [
@@ -253,7 +253,7 @@ def typing_into(tab):
     return typed
 
 
-@pytest.mark.soak  # tests/cluster/entrances/browser/test_commands.py does the same without a browser
+@pytest.mark.soak  # tests/capstan/browser/test_commands.py does the same without a browser
 def test_each_command_works_or_is_refused(tab):
     tab.press("#view-cluster")
     commands.check_commands(typing_into(tab))

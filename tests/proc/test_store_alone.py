@@ -5,10 +5,10 @@ import json
 
 import pytest
 
-from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.scenario.reader import read
-from cluster._library.connection.running_cluster import RunningCluster
+from capstan.checkers.registry import CHECKS
+from capstan.connection.running_cluster import RunningCluster
+from capstan.execution.runner import simulate
+from capstan.scenario.reader import read
 from tests.proc.harness import Shell
 from tests.subnets import free_subnet
 

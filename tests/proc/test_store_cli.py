@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._world.interface import eventually
-from cluster._world.proc.world import ProcWorld
-from cluster._world.rpc import Rpc
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.proc.world import ProcWorld
+from cluster.world.interface import eventually
 from store.client.client import StoreClient
 from tests.proc.harness import PATIENCE, SMALL, Shell, running, shows, until
 from tests.subnets import OTHER_SUBNET, SUBNET

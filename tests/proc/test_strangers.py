@@ -7,11 +7,11 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from cluster._kubernetes.apiserver.config import HttpsConfig
-from cluster._kubernetes.apiserver.rest.http2 import connection
-from cluster._kubernetes.apiserver.rest.server import HttpsServer
-from cluster._kubernetes.apiserver.rest.strangers import FREE_BYTES, Allowance, Strangers
-from cluster._world.interface import eventually
+from cluster.apiserver.config import HttpsConfig
+from cluster.apiserver.rest.http2 import connection
+from cluster.apiserver.rest.server import HttpsServer
+from cluster.apiserver.rest.strangers import FREE_BYTES, Allowance, Strangers
+from cluster.world.interface import eventually
 from tests.proc.harness import PATIENCE
 from tests.proc.test_http2 import Handlers, connected
 from tests.subnets import free_ports

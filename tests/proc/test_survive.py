@@ -6,9 +6,9 @@ import pytest
 import yaml
 
 import capstan
-from cluster._world.proc.sandbox import support
-from tests.cluster.survive.applications import FLAWS, SHIPPED, flaws_by_namespace
-from tests.cluster.survive.test_gate_mends import ON_CONTAINERS, assert_diff_passes_and_its_reverse_fails
+from cluster.proc.sandbox import support
+from tests.capstan.survival.applications import FLAWS, SHIPPED, flaws_by_namespace
+from tests.capstan.survival.test_gate_mends import ON_CONTAINERS, assert_diff_passes_and_its_reverse_fails
 from tests.proc.harness import Shell
 
 pytestmark = pytest.mark.proc

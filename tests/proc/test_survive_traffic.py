@@ -9,8 +9,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import pytest
 import yaml
 
-from cluster._world.proc.sandbox import support
-from tests.cluster.survive.applications import deployment, service
+from cluster.proc.sandbox import support
+from tests.capstan.survival.applications import deployment, service
 from tests.proc.harness import Shell
 
 pytestmark = pytest.mark.proc

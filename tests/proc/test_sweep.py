@@ -12,9 +12,9 @@ import pytest
 import yaml
 
 import capstan
-from cluster._entrances.cli.main import main
-from cluster._library.experiments.sweep_rows import NOT_RUN
-from cluster._library.experiments.sweeps import SweepDriver
+from capstan.cli.main import main
+from capstan.sweeps.rows import NOT_RUN
+from capstan.sweeps.runner import SweepDriver
 from tests.lanes import ROOT
 
 pytestmark = pytest.mark.proc
@@ -107,7 +107,7 @@ def test_a_sweep_on_real_processes_goes_on(tmp_path):
 KILLED = """
 import os, signal, sys
 import capstan
-from cluster._library.experiments.sweeps import SweepDriver
+from capstan.sweeps.runner import SweepDriver
 
 add = SweepDriver._add
 

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.sandbox import support
+from cluster.base.errors import UsageError
+from cluster.proc.layout import Layout
+from cluster.proc.sandbox import support
 from tests.proc.harness import PATIENCE, until
 from tests.proc.test_real_applications import WITHOUT_NAMESPACES, Wrapped
 from tests.proc.trees import pids, survivors

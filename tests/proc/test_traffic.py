@@ -12,13 +12,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from cluster._base.addresses import machine_ip
-from cluster._world import faults
-from cluster._world.proc.journal import read_all
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.network import seccomp
-from cluster._world.protocol_rules import DnsFault, HttpFault
-from nodes._network.ports import local_port
+from cluster.config.addresses import machine_ip
+from cluster.faults import rules as faults
+from cluster.faults.protocol_rules import DnsFault, HttpFault
+from cluster.proc.journal import read_all
+from cluster.proc.layout import Layout
+from cluster.proc.network import seccomp
+from nodes.network.ports import local_port
 from tests.proc import silent_peers
 from tests.proc.harness import until
 from tests.proc.own_network import ELSEWHERE

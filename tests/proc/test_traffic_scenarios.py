@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from cluster._experiments.execution import run_directory
+from capstan.execution.recording import run_directory
 from tests.proc.harness import Shell, running
 
 pytestmark = pytest.mark.proc

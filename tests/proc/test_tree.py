@@ -14,15 +14,15 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._world.interface import Spec, eventually
-from cluster._world.proc.launch import down, launch
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.process_table import root_processes
-from cluster._world.proc.supervisor.control_protocol import FrameReader, call_blocking, encode_frame
-from cluster._world.proc.supervisor.os_process import is_alive, parent_of
-from cluster._world.proc.supervisor.template import Template
-from cluster._world.proc.world import ProcWorld
+from cluster.base.errors import UsageError
+from cluster.proc.launch import down, launch
+from cluster.proc.layout import Layout
+from cluster.proc.process_table import root_processes
+from cluster.proc.world import ProcWorld
+from cluster.supervisor.control_protocol import FrameReader, call_blocking, encode_frame
+from cluster.supervisor.os_process import is_alive, parent_of
+from cluster.supervisor.template import Template
+from cluster.world.interface import Spec, eventually
 from tests.proc.harness import PATIENCE
 from tests.proc.trees import pids, play, survivors, tree
 from tests.subnets import SUBNET
@@ -152,7 +152,7 @@ def test_the_reason_of_a_failed_start(tmp_path: Path) -> None:
 
 def test_clusters_share_a_template_and_outlive_it(tmp_path: Path) -> None:
     with ExitStack() as stack:
-        template = stack.enter_context(closing(Template("cluster._kubernetes.preloading:prepare")))
+        template = stack.enter_context(closing(Template("cluster.preloading:prepare")))
         with pytest.raises(UsageError, match="no_such_module"):
             launch(tmp_path / "broken", {"preload": ["no_such_module"]}, template=template)
         first, second = tmp_path / "first", tmp_path / "second"
@@ -194,7 +194,7 @@ def test_only_the_owner_can_read_the_folder(tmp_path: Path) -> None:
 
 
 def test_a_cluster_outlives_the_process_that_started_it(tmp_path: Path) -> None:
-    code = f"from cluster._world.proc.launch import launch; launch({str(tmp_path)!r}, {{'subnet': {SUBNET}}})"
+    code = f"from cluster.proc.launch import launch; launch({str(tmp_path)!r}, {{'subnet': {SUBNET}}})"
     subprocess.run([sys.executable, "-c", code], check=True, timeout=PATIENCE, cwd=Path(__file__).parents[2])
     try:
         found = pids(tmp_path)

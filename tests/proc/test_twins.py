@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster._experiments.scenario import files, writer
-from cluster._experiments.scenario.semantics import minimum_duration
+from capstan.scenario import files, writer
+from capstan.scenario.semantics import minimum_duration
 from tests.proc.harness import LAUNCH, Shell
 from tests.scenarios.twins import ABOUT_CONNECTIONS, twin
 

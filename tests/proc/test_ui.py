@@ -15,13 +15,13 @@ import aiohttp
 import pytest
 
 import capstan
-from cluster._entrances.gym import state as gym
-from cluster._entrances.gym.round import Round
-from cluster._entrances.ui.guards import TOKEN_HEADER
-from cluster._entrances.ui.operations import Operations
-from cluster._experiments.scenario import files
-from cluster._world.proc.layout import Layout
-from tests.cluster.entrances.ui.test_survival import write_answer
+from capstan.gym import state as gym
+from capstan.gym.round import Round
+from capstan.scenario import files
+from capstan.ui.guards import TOKEN_HEADER
+from capstan.ui.operations import Operations
+from cluster.proc.layout import Layout
+from tests.capstan.ui.test_survival import write_answer
 from tests.cluster.own_hosts import programs
 from tests.proc.browser import Browser
 from tests.proc.harness import PATIENCE, Shell, running, until

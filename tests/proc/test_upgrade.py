@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._world.proc.sandbox import support
+from cluster.proc.sandbox import support
 from tests import debian_images
 from tests.proc.harness import Shell, until
 from tests.subnets import SUBNET

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster._world.proc.network import seccomp
-from cluster._world.proc.supervisor.os_process import children, is_alive, is_stopped
+from cluster.proc.network import seccomp
+from cluster.supervisor.os_process import children, is_alive, is_stopped
 from tests.kubernetes_binaries import require_kubernetes
 from tests.proc.harness import running, until
 

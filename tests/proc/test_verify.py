@@ -2,10 +2,10 @@
 
 import pytest
 
-from cluster._library.simulation.files import INPUTS
-from cluster._library.simulation.server.copies import KEPT
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.platform import can_fork_safely
+from capstan.simulation.files import INPUTS
+from capstan.simulation.server.copies import KEPT
+from cluster.proc.layout import Layout
+from cluster.proc.platform import can_fork_safely
 from tests.proc.test_simulated_cluster import simulated
 
 pytestmark = [pytest.mark.proc, pytest.mark.slow]

@@ -6,8 +6,8 @@ from importlib import resources
 
 import pytest
 
-from cluster._entrances.ui.guards import TOKEN_HEADER
-from cluster._library.simulation.files import INPUTS
+from capstan.simulation.files import INPUTS
+from capstan.ui.guards import TOKEN_HEADER
 from tests.proc.harness import PATIENCE, until
 from tests.proc.test_simulated_cluster import simulated
 from tests.proc.test_ui import AXE, MARKUP, Tab, serving

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.windows import REFUSAL
+from cluster.base.windows import REFUSAL
 
 ROOT = Path(__file__).resolve().parents[2]
 MISSING_MODULES = "fcntl grp pty pwd readline resource syslog termios tty uvloop"
@@ -88,7 +88,7 @@ def test_a_command_is_refused_before_anything_is_installed(windows, words, tmp_p
 
 
 def test_an_old_python_can_read_the_sentence():
-    tree = ast.parse((ROOT / "cluster/_base/windows.py").read_text(), feature_version=(3, 6))
+    tree = ast.parse((ROOT / "cluster/base/windows.py").read_text(), feature_version=(3, 6))
     assert "__future__" not in ast.dump(tree)
 
 
@@ -96,11 +96,11 @@ def test_an_old_python_can_read_the_sentence():
     "words",
     [
         ("-m", "bench"),
-        ("-m", "cluster._world.proc"),
+        ("-m", "cluster.proc"),
         ("-c", "from capstan import Cluster"),
-        ("-c", "from cluster.testing.cluster import Cluster"),
+        ("-c", "from capstan.testing.fixture import Cluster"),
         ("-c", "from cluster.labs.raft import *"),
-        ("-c", "import cluster._experiments.execution.runner"),
+        ("-c", "import capstan.execution.runner"),
         ("-c", "import nodes.proxy.table"),
         ("-c", "import store.member"),
     ],
@@ -128,7 +128,7 @@ import no_such_module
 
 
 def test_the_step_that_pip_runs_to_build_a_wheel_is_not_refused(windows):
-    done = windows("-m", "cluster._base.compiled.build", "--list")
+    done = windows("-m", "cluster.base.compiled.build", "--list")
     assert (done.returncode, done.stderr) == (0, "")
 
 
@@ -139,17 +139,16 @@ def run_pytest(windows, plugin):
     return windows("-c", program, imitation="imitation").stdout
 
 
-@pytest.mark.parametrize("plugin", ["capstan._pytest_plugin", "cluster.testing.plugin"])
-def test_the_plugin_refuses_only_its_fixture(windows, plugin, tmp_path):
+def test_the_plugin_refuses_only_its_fixture(windows, tmp_path):
     (tmp_path / "test_project.py").write_text(TESTS)
-    output = run_pytest(windows, plugin)
+    output = run_pytest(windows, "capstan._pytest_plugin")
     assert "1 failed, 1 passed, 1 error" in output
     assert f"_\n{REFUSAL}\n=" in output
     assert 'raise KeyError("its own mistake")' in output
 
 
 def test_the_plugin_reports_an_import_in_a_test_with_the_sentence_alone(windows, tmp_path):
-    (tmp_path / "test_early.py").write_text("from cluster.testing.cluster import Cluster")
+    (tmp_path / "test_early.py").write_text("from capstan.testing.fixture import Cluster")
     (tmp_path / "test_late.py").write_text(f"{TESTS}\ndef test_name():\n    capstan.Cluster.simulated()")
     output = run_pytest(windows, "capstan._pytest_plugin")
     assert "2 failed, 1 passed, 2 errors" in output

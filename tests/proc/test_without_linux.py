@@ -17,7 +17,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from cluster._world.proc.supervisor.os_process import is_alive
+from cluster.supervisor.os_process import is_alive
 from tests.lanes import ROOT
 from tests.mac import imitating
 from tests.mac.site.mac_traits import leave_finders_files
@@ -210,7 +210,7 @@ def test_a_recorded_run_can_be_asked(tmp_path):
 def test_the_end_of_a_users_program_is_seen_without_waitid(tmp_path):
     program = f"""
 import pathlib, time
-from cluster._world.proc.process_group import ProcessGroup
+from cluster.proc.process_group import ProcessGroup
 group = ProcessGroup(["sh", "-c", "sleep 600 & echo $!; exit 3"], pathlib.Path({str(tmp_path / "log")!r}), {{}})
 while not group.ending():
     time.sleep(0.01)

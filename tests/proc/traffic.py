@@ -9,15 +9,15 @@ import sys
 from datetime import UTC, datetime
 from pathlib import Path
 
-from cluster._base.address_plan import is_private
-from cluster._experiments.execution.evidence import data_path_outages
-from cluster._kubernetes.pki.ca import Subject, create_ca, issue_certificate
-from cluster._world import faults
-from cluster._world.proc.journal import read_all
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.netns import client as netns
-from cluster._world.proc.supervisor.control_protocol import call_blocking
-from nodes._network.ports import local_port
+from capstan.nemesis.evidence import data_path_outages
+from cluster.config.address_plan import is_private
+from cluster.faults import rules as faults
+from cluster.pki.ca import Subject, create_ca, issue_certificate
+from cluster.proc.journal import read_all
+from cluster.proc.layout import Layout
+from cluster.proc.netns import client as netns
+from cluster.supervisor.control_protocol import call_blocking
+from nodes.network.ports import local_port
 from tests.kubectl.kubectl import Kubectl
 from tests.proc.harness import Shell
 

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
-from cluster._world.proc.launch import down
+from cluster.proc.launch import down
 from tests.lanes import ROOT
 from tests.proc.harness import PATIENCE, until
 

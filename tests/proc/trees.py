@@ -9,12 +9,12 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from cluster._world.journal import Record, read
-from cluster._world.proc.launch import down, launch
-from cluster._world.proc.layout import Layout
-from cluster._world.proc.supervisor.control_protocol import call_blocking
-from cluster._world.proc.supervisor.os_process import is_alive
-from cluster._world.proc.world import ProcWorld
+from cluster.journal.records import Record, read
+from cluster.proc.launch import down, launch
+from cluster.proc.layout import Layout
+from cluster.proc.world import ProcWorld
+from cluster.supervisor.control_protocol import call_blocking
+from cluster.supervisor.os_process import is_alive
 from tests.subnets import free_subnet
 
 

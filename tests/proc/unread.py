@@ -4,7 +4,7 @@ import socket
 from contextlib import suppress
 from dataclasses import dataclass
 
-from cluster._world.host import Host
+from cluster.world.host import Host
 
 
 @dataclass(frozen=True, slots=True)

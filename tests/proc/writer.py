@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from cluster._world.host import Host
+from cluster.world.host import Host
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,21 +10,21 @@ from typing import Any
 
 import yaml
 
-from cluster._base.config import PROFILES, ClusterSpec, Timing
-from cluster._base.errors import StatusError
-from cluster._experiments.checkers.kubernetes.scheduling import find_rebound_pods
-from cluster._experiments.execution.cluster_hosts import connect_client, start_cluster_hosts, wait_nodes_ready
-from cluster._kubernetes.api.coordination.holder import holder_of
-from cluster._kubernetes.api.meta import condition, controller_of, deleting, key_of, name_of, revision_of, uid_of
-from cluster._kubernetes.api.views import pod_node, pod_ready, pod_terminal
-from cluster._kubernetes.client.client import Client
-from cluster._kubernetes.topology import members, worker_hosts, workers
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
-from cluster._world.wire import unpack
-from nodes._runtime.interface import BOOT_FILE, ContainerKey
+from capstan.checkers.kubernetes.scheduling import find_rebound_pods
+from capstan.execution.cluster_hosts import connect_client, start_cluster_hosts, wait_nodes_ready
+from cluster.api.coordination.holder import holder_of
+from cluster.api.meta import condition, controller_of, deleting, key_of, name_of, revision_of, uid_of
+from cluster.api.views import pod_node, pod_ready, pod_terminal
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.bus.wire import unpack
+from cluster.client.client import Client
+from cluster.config.spec import PROFILES, ClusterSpec, Timing
+from cluster.sim import SimWorld
+from cluster.topology import members, worker_hosts, workers
+from nodes.runtime.interface import BOOT_FILE, ContainerKey
 from store.client.client import StoreClient
-from tests.cluster.experiments.checkers.invariants import find_duplicate_daemon_pods, find_duplicate_leaders
+from tests.capstan.checkers.invariants import find_duplicate_daemon_pods, find_duplicate_leaders
 from tests.scenarios.event_log import EventLog
 
 Object = dict[str, Any]

@@ -8,9 +8,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from cluster._base.errors import StatusError
-from cluster._kubernetes.api.meta import key_of, labels_of, revision_of
-from cluster._kubernetes.client.client import Client
+from cluster.api.meta import key_of, labels_of, revision_of
+from cluster.base.errors import StatusError
+from cluster.client.client import Client
 
 Object = dict[str, Any]
 Rule = Callable[[str, str, Object], str]

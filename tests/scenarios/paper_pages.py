@@ -4,7 +4,7 @@ import csv
 import re
 import shlex
 
-from cluster._entrances.cli.main import main
+from capstan.cli.main import main
 from tests.lanes import ROOT
 from tests.proc.transcripts import steps_of
 

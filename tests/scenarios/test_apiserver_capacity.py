@@ -5,16 +5,16 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from cluster._base.config import ClusterSpec
-from cluster._base.errors import UsageError
-from cluster._experiments.checkers.observation import observation_of
-from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.execution.cluster_setup import check_supported
-from cluster._experiments.report.summary import summary
-from cluster._experiments.scenario import reader, writer
-from cluster._experiments.why.explainer import Explainer
-from cluster._experiments.why.loading import evidence_of_run
-from cluster._world.decisions.values import DECISION
+from capstan.checkers.registry import CHECKS
+from capstan.checkers.validity.observation import observation_of
+from capstan.execution.cluster_setup import check_supported
+from capstan.report.summary import summary
+from capstan.scenario import reader, writer
+from capstan.why.explainer import Explainer
+from capstan.why.loading import evidence_of_run
+from cluster.base.errors import UsageError
+from cluster.config.spec import ClusterSpec
+from cluster.journal.decisions.values import DECISION
 from tests.scenarios.test_shipped_scenarios import load, play
 
 AGENT = {"pods": "app=log-agent", "list": "pods", "every": "1s"}

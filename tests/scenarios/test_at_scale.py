@@ -4,11 +4,11 @@ import re
 
 import pytest
 
-from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.execution.context import RunEnvironment, cluster_spec
-from cluster._experiments.scenario import files
-from cluster._experiments.scenario.parse_context import SHIPPED
-from cluster._kubernetes.topology import ClusterPaths
+from capstan.checkers.registry import CHECKS
+from capstan.execution.context import RunEnvironment, cluster_spec
+from capstan.scenario import files
+from capstan.scenario.parse_context import SHIPPED
+from cluster.topology import ClusterPaths
 from tests.scenarios.twins import objection, twin
 
 pytestmark = pytest.mark.slow

@@ -5,10 +5,10 @@ from typing import Any
 
 import pytest
 
-from cluster._kubernetes.api.meta import condition, name_of
-from cluster._kubernetes.api.views import pod_node
-from cluster._world.faults import Loss
-from nodes._runtime.simulated_load import ANNOTATION
+from cluster.api.meta import condition, name_of
+from cluster.api.views import pod_node
+from cluster.faults.rules import Loss
+from nodes.runtime.simulated.load import ANNOTATION
 from tests.scenarios.clusters import Cluster, Object, run_steady
 
 pytestmark = pytest.mark.slow

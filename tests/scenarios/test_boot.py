@@ -5,8 +5,8 @@ from collections import Counter
 
 import pytest
 
-from cluster._kubernetes.api.meta import condition
-from cluster._world.faults import Loss
+from cluster.api.meta import condition
+from cluster.faults.rules import Loss
 from tests.scenarios.clusters import Cluster, run_scenario
 
 pytestmark = pytest.mark.slow

@@ -4,13 +4,13 @@ import asyncio
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._kubernetes.api.meta import condition, deleting
-from cluster._kubernetes.api.views import taints
-from cluster._kubernetes.controllers.cloud.node import SHUTDOWN, UNINITIALIZED
-from cluster._world.faults import ApiFault, CloudFault, Partition
-from cluster._world.interface import eventually
-from nodes._cloud.balancers import Balancers
+from cluster.api.meta import condition, deleting
+from cluster.api.views import taints
+from cluster.base.errors import StatusError
+from cluster.controllers.cloud.node import SHUTDOWN, UNINITIALIZED
+from cluster.faults.rules import ApiFault, CloudFault, Partition
+from cluster.world.interface import eventually
+from nodes.cloud.balancers import Balancers
 from tests.scenarios.clusters import run_steady
 
 NAME = "my-nginx"

@@ -6,11 +6,11 @@ from typing import Any
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._kubernetes.api.meta import key_of, name_of
-from cluster._kubernetes.api.views import is_pod_active, pod_ready
-from cluster._world.faults import Partition
-from cluster._world.interface import eventually
+from cluster.api.meta import key_of, name_of
+from cluster.api.views import is_pod_active, pod_ready
+from cluster.base.errors import StatusError
+from cluster.faults.rules import Partition
+from cluster.world.interface import eventually
 from tests.scenarios.clusters import NGINX, Cluster, run_scenario
 from tests.scenarios.event_log import Object
 

@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from cluster._kubernetes.api.meta import labels_of, name_of, uid_of
-from cluster._kubernetes.api.views import pod_node, pod_ready, taints
-from cluster._world.faults import Partition
+from cluster.api.meta import labels_of, name_of, uid_of
+from cluster.api.views import pod_node, pod_ready, taints
+from cluster.faults.rules import Partition
 from tests.scenarios.clusters import Cluster, run_steady
 from tests.scenarios.event_log import Object
 

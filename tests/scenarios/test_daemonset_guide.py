@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._entrances.cli.main import main
+from capstan.cli.main import main
 
 pytestmark = pytest.mark.slow
 

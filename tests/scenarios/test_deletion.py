@@ -5,9 +5,9 @@ from typing import Any
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._kubernetes.api.kinds import KINDS
-from cluster._kubernetes.api.meta import deleting, finalizers_of, name_of, owners_of, uid_of
+from cluster.api.kinds import KINDS
+from cluster.api.meta import deleting, finalizers_of, name_of, owners_of, uid_of
+from cluster.base.errors import StatusError
 from tests.scenarios.clusters import NGINX, Cluster, manifest, run_scenario, run_steady
 
 pytestmark = pytest.mark.slow

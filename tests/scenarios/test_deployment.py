@@ -4,9 +4,9 @@ from typing import Any
 
 import pytest
 
-from cluster._kubernetes.api.meta import condition, deleting, key_of, labels_of, name_of, uid_of
-from cluster._kubernetes.api.views import is_pod_active, pod_ip, pod_node, pod_ready
-from cluster._kubernetes.controllers.rollout import undo_patch
+from cluster.api.meta import condition, deleting, key_of, labels_of, name_of, uid_of
+from cluster.api.views import is_pod_active, pod_ip, pod_node, pod_ready
+from cluster.controllers.deployment.rollout import undo_patch
 from tests.scenarios.clusters import NGINX, Cluster, run_steady
 from tests.scenarios.event_log import Object
 

@@ -4,12 +4,12 @@ import json
 
 import pytest
 
-from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
-from cluster._experiments.execution import run_directory
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.history.fault_table import NATURES
-from cluster._experiments.scenario import files
-from cluster._experiments.scenario.actions import ACTIONS
+from capstan.checkers.registry import CHECKS, ManualCheckRequest, evaluate
+from capstan.execution.recording import run_directory
+from capstan.execution.runner import simulate
+from capstan.history.fault_table import NATURES
+from capstan.scenario import files
+from capstan.scenario.actions import ACTIONS
 from tests.lanes import asked_seeds
 
 pytestmark = pytest.mark.slow

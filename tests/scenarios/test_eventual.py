@@ -5,19 +5,19 @@ from collections.abc import Awaitable, Callable
 
 import pytest
 
-from cluster._base.config import PROFILES, ClusterSpec
-from cluster._base.errors import StatusError
-from cluster._experiments.execution.cap.clients import CapSetup
-from cluster._experiments.execution.cap.experiment import run_cap
-from cluster._experiments.execution.cluster_hosts import connect_client, start_cluster_hosts, wait_nodes_ready
-from cluster._kubernetes.api.meta import labels_of
-from cluster._kubernetes.api.views import pod_ready
-from cluster._kubernetes.client.client import Client
-from cluster._kubernetes.topology import members, workers
-from cluster._world.faults import Partition
-from cluster._world.interface import eventually
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
+from capstan.cap.clients import CapSetup
+from capstan.cap.experiment import run_cap
+from capstan.execution.cluster_hosts import connect_client, start_cluster_hosts, wait_nodes_ready
+from cluster.api.meta import labels_of
+from cluster.api.views import pod_ready
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.client.client import Client
+from cluster.config.spec import PROFILES, ClusterSpec
+from cluster.faults.rules import Partition
+from cluster.sim import SimWorld
+from cluster.topology import members, workers
+from cluster.world.interface import eventually
 from store.client.client import StoreClient
 from tests.scenarios.clusters import manifest
 

@@ -5,13 +5,13 @@ import asyncio
 
 import pytest
 
-from cluster._base.config import PROFILES, Timing
-from cluster._experiments.checkers.failover_timeline import STEPS, FailoverTimeline, last_renewal
-from cluster._kubernetes.api.meta import deleting, name_of, uid_of
-from cluster._kubernetes.api.views import pod_node, taints
-from cluster._world.faults import Partition
-from cluster._world.interface import eventually
-from cluster._world.sim.host import EPOCH
+from capstan.checkers.failover.timeline import STEPS, FailoverTimeline, last_renewal
+from cluster.api.meta import deleting, name_of, uid_of
+from cluster.api.views import pod_node, taints
+from cluster.config.spec import PROFILES, Timing
+from cluster.faults.rules import Partition
+from cluster.sim.host import EPOCH
+from cluster.world.interface import eventually
 from tests.scenarios.clusters import NGINX, Cluster, run_scenario
 
 pytestmark = pytest.mark.slow

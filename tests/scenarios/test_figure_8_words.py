@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster._world.journal_text import describe
+from cluster.journal.text import describe
 from tests.scenarios.test_shipped_scenarios import load, play
 
 

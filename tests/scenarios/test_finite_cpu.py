@@ -6,13 +6,13 @@ from statistics import median
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.report.summary import summary
-from cluster._experiments.scenario.reader import read
-from cluster._experiments.why.explainer import Explainer
-from cluster._experiments.why.loading import evidence_of_run
-from cluster._experiments.why.suggestions import suggestions
+from capstan.checkers.registry import CHECKS
+from capstan.report.summary import summary
+from capstan.scenario.reader import read
+from capstan.why.explainer import Explainer
+from capstan.why.loading import evidence_of_run
+from capstan.why.suggestions import suggestions
+from cluster.base.errors import UsageError
 from tests.scenarios.test_shipped_scenarios import load, play
 
 pytestmark = pytest.mark.slow

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from cluster._entrances.cli.main import main
+from capstan.cli.main import main
 
 pytestmark = pytest.mark.slow
 

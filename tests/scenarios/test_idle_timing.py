@@ -6,11 +6,11 @@ from collections import Counter
 import pytest
 
 import capstan
-from cluster._base.config import PROFILES, Timing
-from cluster._base.ticks import until_tick
-from cluster._experiments.execution.context import RunEnvironment, cluster_spec
-from cluster._kubernetes.api.meta import condition
-from cluster._world.wire import unpack
+from capstan.execution.context import RunEnvironment, cluster_spec
+from cluster.api.meta import condition
+from cluster.base.ticks import until_tick
+from cluster.bus.wire import unpack
+from cluster.config.spec import PROFILES, Timing
 from tests.scenarios.clusters import Cluster, run_with_timing
 from tests.scenarios.test_shipped_scenarios import load
 
@@ -100,7 +100,7 @@ def test_no_apiserver_changes_an_object_that_it_shares_with_the_others(monkeypat
         await cluster.world.poweroff("worker-1")
         await asyncio.sleep(3)
 
-    monkeypatch.setattr("cluster._world.sim.host.unpack", remembering)
+    monkeypatch.setattr("cluster.sim.host.unpack", remembering)
     run_with_timing(scenario, IDLE)
     assert {"Pod", "Node", "Lease", "Deployment"} <= {obj["kind"] for _, obj in decoded}
     assert [obj for data, obj in decoded if obj != unpack(data)] == []

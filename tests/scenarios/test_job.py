@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from cluster._kubernetes.api.meta import condition, deleting, name_of
-from cluster._kubernetes.api.views import pod_phase
+from cluster.api.meta import condition, deleting, name_of
+from cluster.api.views import pod_phase
 from tests.scenarios.clusters import run_steady
 
 

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from cluster._kubernetes.client.client import Client
+from cluster.client.client import Client
 from tests.scenarios.clusters import Cluster, run_scenario
 
 pytestmark = [pytest.mark.slow, pytest.mark.costly]

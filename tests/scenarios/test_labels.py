@@ -2,8 +2,8 @@
 
 import pytest
 
-from cluster._kubernetes.api.meta import controller_of, key_of, name_of, uid_of
-from cluster._kubernetes.api.views import pod_ip
+from cluster.api.meta import controller_of, key_of, name_of, uid_of
+from cluster.api.views import pod_ip
 from tests.scenarios.clusters import NGINX, Cluster, run_steady
 
 pytestmark = pytest.mark.slow

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.scenario import files
+from capstan.checkers.registry import ManualCheckRequest, evaluate
+from capstan.execution.runner import simulate
+from capstan.scenario import files
 
 pytestmark = pytest.mark.slow
 

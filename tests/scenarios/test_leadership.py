@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from cluster._world.faults import Partition
+from cluster.faults.rules import Partition
 from tests.scenarios.clusters import Cluster, run_scenario
 
 pytestmark = [pytest.mark.slow, pytest.mark.costly]

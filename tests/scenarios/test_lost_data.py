@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.cluster.experiments.controls.playing import load, play
+from tests.capstan.controls.playing import load, play
 
 pytestmark = [pytest.mark.slow, pytest.mark.costly]
 LIE = "{disk: members, way: lie}, "

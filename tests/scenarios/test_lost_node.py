@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from cluster._kubernetes.api import meta
-from cluster._kubernetes.api.views import pod_node, pod_ready
-from cluster._world.faults import Partition
+from cluster.api import meta
+from cluster.api.views import pod_node, pod_ready
+from cluster.faults.rules import Partition
 from tests.scenarios.clusters import run_scenario
 from tests.zoo.objects import pod, service, workload
 from tests.zoo.workloads.volumes import claim, mounting

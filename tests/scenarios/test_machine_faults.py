@@ -8,10 +8,10 @@ import json
 import pytest
 
 from capstan import Cluster, UsageError
-from cluster._experiments.checkers.registry import CHECKS, evaluate
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.scenario import reader
-from cluster._kubernetes.api import meta, views
+from capstan.checkers.registry import CHECKS, evaluate
+from capstan.execution.runner import simulate
+from capstan.scenario import reader
+from cluster.api import meta, views
 
 ROLE = "node-role.kubernetes.io/control-plane"
 PERIODS = {"shutdownGracePeriod": "10s", "shutdownGracePeriodCriticalPods": "4s"}

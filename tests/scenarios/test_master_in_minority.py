@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from cluster._experiments.checkers.registry import CHECKS, evaluate
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.scenario.reader import read
+from capstan.checkers.registry import CHECKS, evaluate
+from capstan.execution.runner import simulate
+from capstan.scenario.reader import read
 
 SCENARIO = """
 capstan: 1

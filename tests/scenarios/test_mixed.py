@@ -4,15 +4,15 @@ from random import Random
 
 import pytest
 
-from cluster._experiments.checkers.observation import observation_of
-from cluster._experiments.checkers.registry import evaluate
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.hunt.applications import resource, template
-from cluster._experiments.hunt.catalogue import Stage, length
-from cluster._experiments.hunt.clusters import CATALOGUE
-from cluster._experiments.scenario import files
-from tests.cluster.experiments.execution.test_verdicts import play
-from tests.cluster.experiments.hunt.plays import play_clean
+from capstan.checkers.registry import evaluate
+from capstan.checkers.validity.observation import observation_of
+from capstan.execution.runner import simulate
+from capstan.hunt.applications import resource, template
+from capstan.hunt.catalogue import Stage, length
+from capstan.hunt.clusters import CATALOGUE
+from capstan.scenario import files
+from tests.capstan.execution.test_verdicts import play
+from tests.capstan.hunt.plays import play_clean
 
 pytestmark = pytest.mark.slow
 

@@ -6,10 +6,10 @@ from functools import cache
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._experiments.checkers.registry import CHECKS, evaluate
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.scenario import files
+from capstan.checkers.registry import CHECKS, evaluate
+from capstan.execution.runner import simulate
+from capstan.scenario import files
+from cluster.base.errors import UsageError
 from tests.scenarios.mutants import rule
 from tests.scenarios.mutants.experiments import EXPERIMENTS, MANIFEST, manifest
 from tests.scenarios.mutants.operators import mutants, sample

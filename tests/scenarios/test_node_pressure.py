@@ -6,19 +6,19 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._experiments.checkers.object_checks import journal_events
-from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.execution.cluster_setup import check_supported
-from cluster._experiments.report.brief import brief
-from cluster._experiments.report.summary import summary
-from cluster._experiments.scenario.notes import fields_without_effect
-from cluster._experiments.scenario.reader import read
-from cluster._experiments.why.explainer import Explainer
-from cluster._experiments.why.loading import evidence_of_run
-from cluster._experiments.why.suggestions import suggestions
-from cluster._library.experiments.runs import world_for
-from nodes._kubelet.context import KubeletContext
+from capstan.checkers.object_checks import journal_events
+from capstan.checkers.registry import CHECKS
+from capstan.execution.cluster_setup import check_supported
+from capstan.report.brief import brief
+from capstan.report.summary import summary
+from capstan.runs.runs import world_for
+from capstan.scenario.notes import fields_without_effect
+from capstan.scenario.reader import read
+from capstan.why.explainer import Explainer
+from capstan.why.loading import evidence_of_run
+from capstan.why.suggestions import suggestions
+from cluster.base.errors import UsageError
+from nodes.kubelet.context import KubeletContext
 from tests.scenarios.test_shipped_scenarios import load, play
 
 pytestmark = pytest.mark.slow

@@ -7,11 +7,11 @@ from random import Random
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._experiments.checkers.registry import CHECKS, evaluate
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.scenario import reader, writer
-from cluster._world.faults import Delay, Latency, LinkState, from_data, to_data
+from capstan.checkers.registry import CHECKS, evaluate
+from capstan.execution.runner import simulate
+from capstan.scenario import reader, writer
+from cluster.base.errors import UsageError
+from cluster.faults.rules import Delay, Latency, LinkState, from_data, to_data
 
 HOSTS = """
 import asyncio

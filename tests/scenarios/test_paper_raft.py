@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 import capstan
-from cluster._entrances.cli.main import main
+from capstan.cli.main import main
 from tests.lanes import ROOT
 from tests.scenarios.paper_pages import assert_page_shows, summary_of
 

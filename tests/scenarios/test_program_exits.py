@@ -7,9 +7,9 @@ tests/fidelity hold the back-off and the shutdown against real kubelets.
 import pytest
 
 from capstan import Cluster, StatusError
-from cluster._base.errors import HaltError
-from cluster._kubernetes.api.meta import parse_time
-from cluster._world.program_exit import ProgramExit, as_exit
+from cluster.api.meta import parse_time
+from cluster.base.errors import HaltError
+from cluster.world.program_exit import ProgramExit, as_exit
 
 PERIODS = {"shutdownGracePeriod": "10s", "shutdownGracePeriodCriticalPods": "4s"}
 

@@ -5,7 +5,7 @@ import shlex
 
 import pytest
 
-from cluster._entrances.cli.main import main
+from capstan.cli.main import main
 from tests.lanes import ROOT
 from tests.proc.transcripts import save_files_of, steps_of
 

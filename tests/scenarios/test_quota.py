@@ -2,8 +2,8 @@
 
 import pytest
 
-from cluster._kubernetes.api.meta import name_of
-from cluster._kubernetes.api.views import pod_terminal
+from cluster.api.meta import name_of
+from cluster.api.views import pod_terminal
 from tests.scenarios.clusters import NGINX, Cluster, run_steady
 from tests.scenarios.event_log import Object
 

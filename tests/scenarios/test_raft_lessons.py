@@ -2,8 +2,8 @@
 
 import pytest
 
-from cluster._experiments.history.host_states import state_changes
-from cluster._experiments.scenario.semantics import walk_steps
+from capstan.history.host_states import state_changes
+from capstan.scenario.semantics import walk_steps
 from tests.scenarios.test_shipped_scenarios import load, play
 
 pytestmark = pytest.mark.slow

@@ -5,14 +5,14 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._base.config import ClusterSpec
-from cluster._base.errors import UsageError
-from cluster._entrances.cli.main import main
-from cluster._experiments.checkers.registry import CHECKS, evaluate
-from cluster._experiments.execution.cluster_setup import check_supported
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.scenario import files
-from cluster._library.spec.simulated_spec import spec_for
+from capstan.checkers.registry import CHECKS, evaluate
+from capstan.cli.main import main
+from capstan.execution.cluster_setup import check_supported
+from capstan.execution.runner import simulate
+from capstan.lifecycle.options.simulated_spec import spec_for
+from capstan.scenario import files
+from cluster.base.errors import UsageError
+from cluster.config.spec import ClusterSpec
 from tests.scenarios.test_shipped_scenarios import load, play
 
 SWITCHES = [

@@ -5,19 +5,19 @@ import json
 
 import pytest
 
-from cluster._kubernetes.api.meta import name_of
-from cluster._kubernetes.api.views import pod_node, pod_terminal
-from cluster._kubernetes.apiserver import component
-from cluster._kubernetes.apiserver.auth.attributes import AUTHENTICATED, UserInfo
-from cluster._kubernetes.apiserver.component import Apiserver
-from cluster._kubernetes.apiserver.rest.handlers import Handlers
-from cluster._kubernetes.apiserver.rest.http_messages import (
+from cluster.api.meta import name_of
+from cluster.api.views import pod_node, pod_terminal
+from cluster.apiserver import component
+from cluster.apiserver.auth.attributes import AUTHENTICATED, UserInfo
+from cluster.apiserver.component import Apiserver
+from cluster.apiserver.rest.handlers import Handlers
+from cluster.apiserver.rest.http_messages import (
     ChannelSession,
     HttpRequest,
     HttpResponse,
     StreamingResponse,
 )
-from cluster._kubernetes.topology import members
+from cluster.topology import members
 from tests.scenarios.clusters import NGINX, Cluster, run_steady
 
 pytestmark = pytest.mark.slow

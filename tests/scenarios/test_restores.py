@@ -4,13 +4,13 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._experiments.checkers.registry import CHECKS, ManualCheckRequest, evaluate
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.scenario.reader import read
-from cluster._experiments.why.explainer import Explainer
-from cluster._experiments.why.loading import evidence_of_run
-from tests.cluster.experiments.checkers.test_every_check import OPTIONS
+from capstan.checkers.registry import CHECKS, ManualCheckRequest, evaluate
+from capstan.execution.runner import simulate
+from capstan.scenario.reader import read
+from capstan.why.explainer import Explainer
+from capstan.why.loading import evidence_of_run
+from cluster.base.errors import UsageError
+from tests.capstan.checkers.test_every_check import OPTIONS
 from tests.scenarios.test_shipped_scenarios import load
 
 pytestmark = pytest.mark.slow

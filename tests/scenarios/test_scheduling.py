@@ -5,9 +5,9 @@ from random import Random
 
 import pytest
 
-from cluster._kubernetes.api.core.volume_views import SELECTED_NODE
-from cluster._kubernetes.api.meta import annotations_of, name_of
-from cluster._kubernetes.api.views import pod_node
+from cluster.api.core.volume_views import SELECTED_NODE
+from cluster.api.meta import annotations_of, name_of
+from cluster.api.views import pod_node
 from tests.scenarios.clusters import Cluster, run_scenario
 
 pytestmark = pytest.mark.slow

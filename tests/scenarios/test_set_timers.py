@@ -7,18 +7,18 @@ from typing import Any
 import pytest
 
 import capstan
-from cluster._base.timers import DEADLINE, ELECTION, GRACE, HEARTBEAT, LEASE, RETRY, TOLERATION
-from cluster._experiments.checkers.checker import Finding
-from cluster._experiments.checkers.object_checks import journal_events
-from cluster._experiments.checkers.registry import CHECKS, evaluate
-from cluster._experiments.checkers.work.timers import too_short
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.history.run import Run
-from cluster._experiments.hunt import realizing
-from cluster._experiments.scenario import reader
-from cluster._experiments.scenario.model import Scenario
-from cluster._kubernetes.client.workload import Patience
-from cluster._world.decisions.values import DECISION
+from capstan.checkers.checker import Finding
+from capstan.checkers.object_checks import journal_events
+from capstan.checkers.registry import CHECKS, evaluate
+from capstan.checkers.work.timers import too_short
+from capstan.execution.runner import simulate
+from capstan.history.run import Run
+from capstan.hunt import realizing
+from capstan.scenario import reader
+from capstan.scenario.model import Scenario
+from cluster.client.workload import Patience
+from cluster.config.timers import DEADLINE, ELECTION, GRACE, HEARTBEAT, LEASE, RETRY, TOLERATION
+from cluster.journal.decisions.values import DECISION
 
 LONG_LEASE = {LEASE: 12, DEADLINE: 8, RETRY: 1}
 

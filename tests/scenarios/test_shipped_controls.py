@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.cluster.experiments.controls.playing import with_controls
+from tests.capstan.controls.playing import with_controls
 from tests.scenarios.test_shipped_scenarios import FILES, load
 
 NAMING = [name for name in FILES if load(name).tests and "sim" in load(name).worlds]

@@ -11,19 +11,19 @@ from pathlib import Path
 
 import pytest
 
-from cluster._experiments.checkers.checker import Verdict
-from cluster._experiments.checkers.registry import CHECKS, evaluate
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.history.run import Run
-from cluster._experiments.scenario import files
-from cluster._experiments.scenario.actions import ACTIONS
-from cluster._experiments.scenario.generated.gallery import page
-from cluster._experiments.scenario.model import Scenario
-from cluster._experiments.scenario.parse_context import OUTAGES
-from cluster._experiments.scenario.reader import read
-from cluster._experiments.scenario.semantics import walk_steps
-from tests.cluster.experiments.report.test_brief import checked_brief
-from tests.cluster.experiments.why.origins import assert_chains_reach_their_causes
+from capstan.checkers.checker import Verdict
+from capstan.checkers.registry import CHECKS, evaluate
+from capstan.execution.runner import simulate
+from capstan.history.run import Run
+from capstan.scenario import files
+from capstan.scenario.actions import ACTIONS
+from capstan.scenario.generated.gallery import page
+from capstan.scenario.model import Scenario
+from capstan.scenario.parse_context import OUTAGES
+from capstan.scenario.reader import read
+from capstan.scenario.semantics import walk_steps
+from tests.capstan.report.test_brief import checked_brief
+from tests.capstan.why.origins import assert_chains_reach_their_causes
 
 pytestmark = pytest.mark.slow
 

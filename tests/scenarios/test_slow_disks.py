@@ -9,7 +9,7 @@ from statistics import median
 import pytest
 
 from capstan import Cluster, StatusError
-from cluster._kubernetes.client.client import Client
+from cluster.client.client import Client
 from tests.scenarios.test_program_exits import container, exits
 
 pytestmark = pytest.mark.slow

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from cluster._kubernetes.api.meta import condition, labels_of, name_of
+from cluster.api.meta import condition, labels_of, name_of
 from tests.releases.record_workloads import WORKLOADS, workload
 from tests.scenarios.clusters import run_steady
 

@@ -5,8 +5,8 @@ from random import Random
 
 import pytest
 
-from cluster._kubernetes.api.meta import deleting, name_of, uid_of
-from cluster._kubernetes.api.views import pod_node, pod_ready
+from cluster.api.meta import deleting, name_of, uid_of
+from cluster.api.views import pod_node, pod_ready
 from tests.scenarios.clusters import Cluster, manifest, run_scenario, run_steady
 
 pytestmark = pytest.mark.slow

@@ -5,8 +5,8 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._kubernetes.topology import members, store_machines, store_spec
-from cluster._world.rpc import Rpc
+from cluster.bus.rpc import Rpc
+from cluster.topology import members, store_machines, store_spec
 from store.client.admin import AdminClient
 from store.client.client import StoreClient
 from tests.scenarios.clusters import NGINX, Cluster, run_scenario

@@ -5,14 +5,14 @@ from dataclasses import replace
 import pytest
 
 import capstan
-from cluster._base.config import ClusterSpec
-from cluster._base.errors import UsageError
-from cluster._entrances.cli.main import main
-from cluster._experiments.execution.cluster_setup import check_supported
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.scenario import files
-from tests.cluster.experiments.why.origins import chains_of
-from tests.cluster.experiments.why.test_leaders import passes
+from capstan.cli.main import main
+from capstan.execution.cluster_setup import check_supported
+from capstan.execution.runner import simulate
+from capstan.scenario import files
+from cluster.base.errors import UsageError
+from cluster.config.spec import ClusterSpec
+from tests.capstan.why.origins import chains_of
+from tests.capstan.why.test_leaders import passes
 from tests.scenarios.test_shipped_scenarios import load
 
 

@@ -7,9 +7,9 @@ from collections.abc import Mapping
 
 import pytest
 
-from cluster._experiments.execution.register import Outcome, Plan, run_register
-from cluster._world.sim import SimWorld
-from tests.cluster.experiments.checkers.invariants import find_duplicate_leaders
+from capstan.execution.register import Outcome, Plan, run_register
+from cluster.sim import SimWorld
+from tests.capstan.checkers.invariants import find_duplicate_leaders
 
 pytestmark = pytest.mark.slow
 

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from cluster._kubernetes.apiserver.rest.handlers import Handlers
-from cluster._kubernetes.apiserver.rest.http_messages import ByteTunnel, ChannelSession, HttpRequest, HttpResponse
-from cluster._world.faults import Partition
-from tests.cluster.kubernetes.apiserver.rest.streaming.test_spdy import Peer, data, frames
+from cluster.apiserver.rest.handlers import Handlers
+from cluster.apiserver.rest.http_messages import ByteTunnel, ChannelSession, HttpRequest, HttpResponse
+from cluster.faults.rules import Partition
+from tests.cluster.apiserver.rest.streaming.test_spdy import Peer, data, frames
 from tests.scenarios.clusters import NGINX, Cluster, run_steady
 from tests.scenarios.test_rest import ADMIN, opened, text_of
 

@@ -3,10 +3,10 @@
 import pytest
 
 import capstan
-from cluster._experiments.execution import run_directory
-from cluster._experiments.report.map_data import timer_spans
-from cluster._experiments.scenario.parse_context import SHIPPED
-from cluster._world.decisions.values import DECISION
+from capstan.execution.recording import run_directory
+from capstan.report.diagrams.map_data import timer_spans
+from capstan.scenario.parse_context import SHIPPED
+from cluster.journal.decisions.values import DECISION
 
 SCENARIO = """
 capstan: 1

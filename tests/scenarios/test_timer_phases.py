@@ -8,13 +8,13 @@ from math import sqrt
 import pytest
 
 import capstan
-from cluster._base.errors import UsageError
-from cluster._entrances.cli.main import main
-from cluster._experiments.checkers.registry import CHECKS, evaluate
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.hunt.realizing import for_seed
-from cluster._experiments.scenario import reader, writer
-from cluster._experiments.scenario.time_ranges import with_times_drawn
+from capstan.checkers.registry import CHECKS, evaluate
+from capstan.cli.main import main
+from capstan.execution.runner import simulate
+from capstan.hunt.realizing import for_seed
+from capstan.scenario import reader, writer
+from capstan.scenario.time_ranges import with_times_drawn
+from cluster.base.errors import UsageError
 
 SEEDS = range(200)
 CRITICAL = 1.63

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from cluster._kubernetes.api.kinds import KINDS
-from cluster._kubernetes.api.meta import deleting, generation_of, name_of, uid_of
-from cluster._kubernetes.apiserver.admission.priority import SYSTEM_PRIORITIES
-from cluster._kubernetes.apiserver.storage.objects import encode
-from cluster._kubernetes.controllers.rollout import revision_number
+from cluster.api.kinds import KINDS
+from cluster.api.meta import deleting, generation_of, name_of, uid_of
+from cluster.apiserver.admission.priority import SYSTEM_PRIORITIES
+from cluster.apiserver.storage.objects import encode
+from cluster.controllers.deployment.rollout import revision_number
 from store.mvcc.values import Delete, Put
 from tests.releases.record_workloads import EMPTY_VALUES, WORKLOADS, workload
 from tests.scenarios.clusters import run_scenario

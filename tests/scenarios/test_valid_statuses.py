@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from cluster._kubernetes.api.meta import generation_of
+from cluster.api.meta import generation_of
 from tests.releases.record_workloads import WORKLOADS, workload
 from tests.scenarios.clusters import run_steady
 from tests.scenarios.test_job import create, has

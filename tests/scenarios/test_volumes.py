@@ -4,19 +4,19 @@ import asyncio
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._kubernetes.api import meta
-from cluster._kubernetes.api.core.volume_views import (
+from cluster.api import meta
+from cluster.api.core.volume_views import (
     DISCARD,
     IS_DEFAULT,
     NETWORK_DRIVER,
     volumes_attached,
     volumes_in_use,
 )
-from cluster._kubernetes.api.views import pod_node, pod_ready
-from cluster._world.faults import Delay
-from nodes._kubelet.context import KubeletContext
-from nodes._runtime.volume_folders import VolumeFolders
+from cluster.api.views import pod_node, pod_ready
+from cluster.base.errors import StatusError
+from cluster.faults.rules import Delay
+from nodes.kubelet.context import KubeletContext
+from nodes.runtime.volume_folders import VolumeFolders
 from tests.scenarios.clusters import manifest, run_steady
 from tests.zoo.objects import config_map
 from tests.zoo.workloads.volumes import CLAIM, VOLUME, claim, mounting, static_volume

@@ -3,13 +3,13 @@
 import asyncio
 from dataclasses import replace
 
-from cluster._experiments.checkers.registry import evaluate
-from cluster._experiments.execution.runner import Runner
-from cluster._experiments.scenario.actions import ACTIONS
-from cluster._experiments.scenario.model import Scenario, Step
-from cluster._experiments.scenario.sections import WORKLOADS
-from cluster._experiments.scenario.target import parse
-from cluster._world.sim import SimWorld
+from capstan.checkers.registry import evaluate
+from capstan.execution.runner import Runner
+from capstan.scenario.actions import ACTIONS
+from capstan.scenario.model import Scenario, Step
+from capstan.scenario.sections import WORKLOADS
+from capstan.scenario.targets.target import parse
+from cluster.sim import SimWorld
 
 ABOUT_CONNECTIONS = (
     "late-policy",

@@ -5,10 +5,10 @@ import asyncio
 import sys
 from random import Random
 
-from cluster._base.config import PROFILES, ClusterSpec
-from cluster._base.errors import StatusError
-from cluster._world.faults import Delay, Duplicate, Loss, Partition, Reorder
-from cluster._world.sim import SimWorld
+from cluster.base.errors import StatusError
+from cluster.config.spec import PROFILES, ClusterSpec
+from cluster.faults.rules import Delay, Duplicate, Loss, Partition, Reorder
+from cluster.sim import SimWorld
 from tests.scenarios.clusters import Cluster, manifest
 
 SPEC = ClusterSpec(profile="fast", timing=PROFILES["fast"], runtime="simulated")

@@ -9,8 +9,9 @@ import tomllib
 import pytest
 
 from bench.sim_cores import play_on_both
-from cluster._base import compiled
-from cluster._base.compiled.build import SOURCES
+from cluster.base import compiled
+from cluster.base.compiled.build import SOURCES
+from cluster.base.installation import ROOT
 from tests.lanes import asked_seeds
 
 pytestmark = pytest.mark.slow
@@ -28,7 +29,7 @@ for name in sys.argv[1:]:
 """
 
 
-def python(*words, cwd=compiled.ROOT, cores="", **variables):
+def python(*words, cwd=ROOT, cores="", **variables):
     environment = os.environ | {compiled.VARIABLE: cores} | variables
     done = subprocess.run([sys.executable, *words], cwd=cwd, env=environment, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
@@ -38,7 +39,7 @@ def python(*words, cwd=compiled.ROOT, cores="", **variables):
 @pytest.fixture
 def copy(tmp_path):
     for name in ("cluster", "store"):
-        shutil.copytree(compiled.ROOT / name, tmp_path / name, symlinks=True, ignore=lambda *_: ["__pycache__"])
+        shutil.copytree(ROOT / name, tmp_path / name, symlinks=True, ignore=lambda *_: ["__pycache__"])
     return tmp_path
 
 
@@ -80,14 +81,14 @@ def test_an_edit_of_the_source_counts_at_once(copy):
 
 def test_without_a_compiler_the_cores_stay_plain(copy):
     shutil.rmtree(copy / compiled.LIBRARY, ignore_errors=True)
-    assert "no C compiler 'absent-cc'" in python("-m", "cluster._base.compiled.build", cwd=copy, CC="absent-cc")
+    assert "no C compiler 'absent-cc'" in python("-m", "cluster.base.compiled.build", cwd=copy, CC="absent-cc")
     assert python("-c", WHICH, cwd=copy, cores="compiled") == "plain"
 
 
 @pytest.mark.parametrize(("cores", "status"), [("", 0), ("compiled", 1)])
 def test_the_build_of_a_wheel_compiles_only_if_it_is_asked_to(cores, status, copy):
     shutil.rmtree(copy / compiled.LIBRARY, ignore_errors=True)
-    command = [sys.executable, "-c", "from cluster._base.compiled.wheel import _library; assert _library() == []"]
+    command = [sys.executable, "-c", "from cluster.base.compiled.wheel import _library; assert _library() == []"]
     environment = os.environ | {compiled.VARIABLE: cores, "CC": "absent-cc"}
     done = subprocess.run(command, cwd=copy, env=environment, capture_output=True, text=True)
     assert done.returncode == status
@@ -97,7 +98,7 @@ def test_the_build_of_a_wheel_compiles_only_if_it_is_asked_to(cores, status, cop
 
 @pytest.mark.parametrize(("cores", "wanted"), [("", ()), ("compiled", compiled.COMPILER)])
 def test_a_build_fetches_the_compiler_only_if_it_compiles(cores, wanted, tmp_path):
-    project = tomllib.loads((compiled.ROOT / "pyproject.toml").read_text())
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text())
     assert [name for name in project["build-system"]["requires"] if "mypy" in name] == []
     assert compiled.COMPILER[0] in project["project"]["optional-dependencies"]["dev"]
     (tmp_path / "pyproject.toml").write_text('[project]\nname = "empty"\nversion = "1"\n')

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._world.sim import SimWorld
+from cluster.sim import SimWorld
 from tests.scenarios.clusters import Cluster
 from tests.sim.faulty_cluster import SPEC
 

@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from cluster._world.host import Host
-from cluster._world.sim import SimWorld
+from cluster.sim import SimWorld
+from cluster.world.host import Host
 
 
 def test_timers_follow_the_drift_and_the_clock_never_jumps() -> None:

@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._world.faults import DiskFault, KillAfter, Loss, Partition
-from cluster._world.host import Host
-from cluster._world.interface import HostStatus
-from cluster._world.rpc import Request, Rpc
-from cluster._world.sim import SimWorld
+from cluster.base.errors import UsageError
+from cluster.bus.rpc import Request, Rpc
+from cluster.faults.rules import DiskFault, KillAfter, Loss, Partition
+from cluster.sim import SimWorld
+from cluster.world.host import Host
+from cluster.world.interface import HostStatus
 
 
 async def echo(host: Host) -> None:

@@ -4,11 +4,11 @@ import asyncio
 import gc
 from math import inf
 
-from cluster._world.interface import Spec
-from cluster._world.journal import JOURNAL_SPOOLING
-from cluster._world.sim import SimWorld
-from cluster._world.sim import world as sim_world
-from cluster._world.sim.disk import SimDisk
+from cluster.journal.records import JOURNAL_SPOOLING
+from cluster.sim import SimWorld
+from cluster.sim import world as sim_world
+from cluster.sim.disk import SimDisk
+from cluster.world.interface import Spec
 
 MEMBERS = ("store-0", "store-1", "store-2")
 

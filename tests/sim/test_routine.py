@@ -7,16 +7,16 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from cluster._base.errors import StatusError, UsageError
-from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.execution.cluster_setup import check_supported
-from cluster._experiments.execution.runner import Runner, simulate
-from cluster._experiments.scenario import reader, writer
-from cluster._experiments.scenario.skip_routine import CHECKS_OF_LEASES
-from cluster._world.faults import Partition
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
-from tests.cluster.survive import applications as apps
+from capstan.checkers.registry import CHECKS
+from capstan.execution.cluster_setup import check_supported
+from capstan.execution.runner import Runner, simulate
+from capstan.scenario import reader, writer
+from capstan.scenario.cluster_options.skip_routine import CHECKS_OF_LEASES
+from cluster.base.errors import StatusError, UsageError
+from cluster.bus.rpc import Rpc
+from cluster.faults.rules import Partition
+from cluster.sim import SimWorld
+from tests.capstan.survival import applications as apps
 
 SKIPPING = {"masters": 1, "workers": 1, "profile": "kubernetes", "skipRoutine": True}
 

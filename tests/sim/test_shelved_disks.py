@@ -3,8 +3,8 @@
 import asyncio
 from random import Random
 
-from cluster._world.sim import SimWorld
-from cluster._world.sim.disk import _SHELF, DiskState, SimDisk
+from cluster.sim import SimWorld
+from cluster.sim.disk import _SHELF, DiskState, SimDisk
 
 
 async def story(seed, *, shelves):

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from cluster._world.sim.world import SimWorld
+from cluster.sim.world import SimWorld
 
 
 def test_an_error_after_the_caller_has_left():

@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._world.faults import Delay, Duplicate, Partition
-from cluster._world.host import Host
-from cluster._world.rpc import Request, Rpc, Sender
-from cluster._world.sim import SimWorld
-from cluster._world.sim.loop import Deadlock
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Request, Rpc, Sender
+from cluster.faults.rules import Delay, Duplicate, Partition
+from cluster.sim import SimWorld
+from cluster.sim.loop import Deadlock
+from cluster.world.host import Host
 
 
 async def echo(host: Host) -> None:

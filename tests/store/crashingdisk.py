@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from copy import copy
 from random import Random
 
-from cluster._world.sim.disk import DiskState, SimDisk, SimFile
+from cluster.sim.disk import DiskState, SimDisk, SimFile
 
 
 class Crash(BaseException):

@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._world.faults import Duplicate, Partition
-from cluster._world.interface import Spec, eventually
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
-from cluster._world.sim.disk import SimDisk
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.faults.rules import Duplicate, Partition
+from cluster.sim import SimWorld
+from cluster.sim.disk import SimDisk
+from cluster.world.interface import Spec, eventually
 from store.backup import BackupFile, restore, verify
 from store.client.admin import AdminClient
 from store.client.client import StoreClient

@@ -5,9 +5,9 @@ from typing import Any
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._world.sim import SimWorld
-from cluster._world.sim.disk import SimDisk
+from cluster.base.errors import StatusError
+from cluster.sim import SimWorld
+from cluster.sim.disk import SimDisk
 from store.backup import BackupError, BackupFile, BackupHead, read_parts, restore, verify, write_backup
 from store.mvcc.values import Range
 from store.raft.messages import Configuration, HardState, SnapshotMeta

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cluster._base.errors import StatusError
-from cluster._world.wire import pack, unpack
+from cluster.base.errors import StatusError
+from cluster.bus.wire import pack, unpack
 from store import codec
 from store.raft.messages import (
     MESSAGES,

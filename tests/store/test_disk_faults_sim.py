@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._world.faults import DiskFault
-from cluster._world.sim import SimWorld
+from cluster.base.errors import StatusError
+from cluster.faults.rules import DiskFault
+from cluster.sim import SimWorld
 from store.client.client import StoreClient
 from store.server.fatal_errors import DiskFailedError, LostLogError
 from store.snapshot.format import SnapshotError

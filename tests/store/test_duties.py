@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster._base.errors import InvariantViolation
+from cluster.base.errors import InvariantViolation
 from cluster.labs.raft import Ready
 from store.duties import Duties
 from store.raft.messages import AppendReply, Entry, HardState, SnapshotMeta

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 from store.raft.node import NotLeaderError, Role
 from store.server.sessions import WINDOW
 from store.server.term_guard import TermGuard

@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 import store.member
-from cluster._world.faults import Delay, DiskFault, Duplicate, Partition
-from cluster._world.interface import eventually
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
+from cluster.bus.rpc import Rpc
+from cluster.faults.rules import Delay, DiskFault, Duplicate, Partition
+from cluster.sim import SimWorld
+from cluster.world.interface import eventually
 from store.client.admin import AdminClient
 from store.client.requests import with_term
 from store.member import Member

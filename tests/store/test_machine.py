@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cluster._base.errors import StatusError
-from cluster._world.wire import pack, unpack
+from cluster.base.errors import StatusError
+from cluster.bus.wire import pack, unpack
 from store.client import requests
 from store.mvcc.rows import DELETE, IGNORE_VALUE, PREV, PUT, TXN
 from store.mvcc.values import (

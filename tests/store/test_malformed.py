@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
-from cluster._world.wire import pack, unpack
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.bus.wire import pack, unpack
+from cluster.sim import SimWorld
 from store import codec
 from store.client import requests
 from store.client.client import Compare, Put, Range, StoreClient

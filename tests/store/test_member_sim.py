@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
-from cluster._base.errors import HaltError, StatusError
-from cluster._world.faults import Delay, Duplicate, Partition, partition_groups
-from cluster._world.interface import eventually
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
-from cluster._world.sim.host import Machine, SimClock
-from cluster._world.sim.loop import SimLoop
+from cluster.base.errors import HaltError, StatusError
+from cluster.bus.rpc import Rpc
+from cluster.faults.rules import Delay, Duplicate, Partition, partition_groups
+from cluster.sim import SimWorld
+from cluster.sim.host import Machine, SimClock
+from cluster.sim.loop import SimLoop
+from cluster.world.interface import eventually
 from store.client import requests
 from store.client.client import Compare, Delete, Put, StoreClient, WatchBatch, prefix_end
 from store.engines import engine
@@ -477,8 +477,8 @@ def test_snapshots_and_requests_in_every_state_leave_the_same_bytes() -> None:
 
 
 def test_the_engine_seam_starts_what_it_names() -> None:
-    from cluster._base.config import PROFILES
-    from cluster._world.interface import Spec
+    from cluster.config.spec import PROFILES
+    from cluster.world.interface import Spec
 
     async def scenario(world: SimWorld) -> None:
         raft = engine("raft")
@@ -496,7 +496,7 @@ def test_recovery_reads_what_was_written_by_a_member() -> None:
         await fill(store, 5)
         await agree(store)
         await world.crash(names[1])
-        from cluster._world.sim.disk import SimDisk
+        from cluster.sim.disk import SimDisk
 
         _, recovered = await Storage.open(SimDisk(world.disk_state(names[1])), 1000)
         assert [entry.index for entry in recovered.entries] == list(range(1, len(recovered.entries) + 1))

@@ -5,8 +5,8 @@ from random import Random
 
 import pytest
 
-from cluster._world.sim import SimWorld
-from cluster._world.sim.disk import DiskState, SimDisk
+from cluster.sim import SimWorld
+from cluster.sim.disk import DiskState, SimDisk
 from store.raft.messages import Configuration, Entry, HardState, SnapshotMeta
 from store.wal import format as wal_format
 from store.wal.log import WriteAheadLog

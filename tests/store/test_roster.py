@@ -3,9 +3,9 @@
 import asyncio
 from typing import Any
 
-from cluster._base.errors import StatusError
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.sim import SimWorld
 from store.client.router import MEMBER_REFRESH_INTERVAL_S, MemberStatus, Router
 from tests.store.test_member_sim import play, refused
 from tests.store.workload import leader, seat, start, unless

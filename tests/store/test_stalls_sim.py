@@ -9,7 +9,7 @@ from random import Random
 
 import pytest
 
-from cluster._world.sim import SimWorld
+from cluster.sim import SimWorld
 from store.client.client import MemberStatus
 from tests.store.workload import leader, members, seat, start, statuses
 

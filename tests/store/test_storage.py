@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from cluster._world.sim import SimWorld
-from cluster._world.sim.disk import DiskState, SimDisk
+from cluster.sim import SimWorld
+from cluster.sim.disk import DiskState, SimDisk
 from store.raft.messages import Configuration, Entry, HardState, SnapshotMeta
 from store.server.storage import RecoveredState, Storage
 from store.snapshot.format import SnapshotError, snapshot_name

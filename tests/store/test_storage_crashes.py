@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from cluster._world.disk_faults import DiskFaultInjector
-from cluster._world.faults import DiskFault
-from cluster._world.host import Disk
-from cluster._world.ruleset import RuleSet
-from cluster._world.sim import SimWorld
-from cluster._world.sim.disk import DiskState, SimDisk
+from cluster.faults.disk_faults import DiskFaultInjector
+from cluster.faults.rules import DiskFault
+from cluster.faults.ruleset import RuleSet
+from cluster.sim import SimWorld
+from cluster.sim.disk import DiskState, SimDisk
+from cluster.world.host import Disk
 from store.raft.messages import Configuration, Entry, HardState, SnapshotMeta
 from store.server.storage import RecoveredState, Storage
 from store.snapshot.files import SnapshotFiles

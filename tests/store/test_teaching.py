@@ -7,23 +7,23 @@ from random import Random
 import pytest
 
 import capstan
-from cluster._base.errors import UsageError
-from cluster._experiments.checkers.registry import CHECKS, evaluate
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.history.host_states import state_changes, states_at, value_changes
-from cluster._experiments.scenario.reader import read
-from cluster._library.connection.running_cluster import RunningCluster
-from cluster._library.spec.simulated_spec import spec_for
-from cluster._world.sim import SimWorld
-from cluster._world.wire import pack
-from store._teaching.initial_logs import first_state
-from store._teaching.raft_state import MOST_ENTRIES
-from store._teaching.writes import entry_text
+from capstan.checkers.registry import CHECKS, evaluate
+from capstan.connection.running_cluster import RunningCluster
+from capstan.execution.runner import simulate
+from capstan.history.host_states import state_changes, states_at, value_changes
+from capstan.lifecycle.options.simulated_spec import spec_for
+from capstan.scenario.reader import read
+from cluster.base.errors import UsageError
+from cluster.bus.wire import pack
+from cluster.sim import SimWorld
 from store.config import Config
 from store.member import _raft_config
 from store.mvcc.rows import DELETE, PUT
 from store.raft.messages import Append, AppendReply, Entry, Vote, VoteReply
 from store.raft.node import Node, Stored
+from store.teaching.initial_logs import first_state
+from store.teaching.raft_state import MOST_ENTRIES
+from store.teaching.writes import entry_text
 
 REGISTER = [{"type": "register", "clients": 2, "rate": 20}]
 

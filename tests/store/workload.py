@@ -9,15 +9,15 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Any
 
-from cluster._base.errors import StatusError
-from cluster._experiments.checkers.linearizability import check as linearizability
-from cluster._experiments.history.record import Kind, Operation, Recorder
-from cluster._world.faults import Delay, Duplicate, Loss, Partition, Reorder
-from cluster._world.interface import Spec, eventually
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
+from capstan.checkers.linearizability import check as linearizability
+from capstan.history.record import Kind, Operation, Recorder
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.faults.rules import Delay, Duplicate, Loss, Partition, Reorder
+from cluster.sim import SimWorld
+from cluster.world.interface import Spec, eventually
 from store.client.client import Compare, MemberStatus, Put, StoreClient, WatchBatch
-from tests.cluster.experiments.checkers.invariants import find_duplicate_leaders
+from tests.capstan.checkers.invariants import find_duplicate_leaders
 
 FAST: Mapping[str, Any] = {"heartbeat": 0.05, "election": 0.2, "keepalive": 0.5}
 

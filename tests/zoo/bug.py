@@ -8,7 +8,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Literal, Protocol, get_args
 
-from cluster._world.sim import SimWorld
+from cluster.sim import SimWorld
 from tests.store.raft.bugs import Patch
 
 Component = Literal["store", "apiserver", "controllers", "scheduler", "kubelet", "proxy", "federation"]
@@ -19,7 +19,7 @@ Install = Callable[[Patch], None]
 @dataclass(frozen=True, slots=True)
 class Bug:
     """`rule`: the rule that the bug breaks; `source`: where the rule is documented. `scenario`: the one of
-    `tests.zoo.scenarios` in which it shows; `check`: the one of `cluster._experiments.checkers.registry` that must find
+    `tests.zoo.scenarios` in which it shows; `check`: the one of `capstan.checkers.registry` that must find
     it (for bugs of the store: a check of tests/store/proof)."""
 
     name: str

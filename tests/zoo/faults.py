@@ -6,8 +6,8 @@
 import asyncio
 from random import Random
 
-from cluster._kubernetes.topology import apiservers, workers
-from cluster._world.faults import ApiFault, Delay, KillAfter, Loss, Partition
+from cluster.faults.rules import ApiFault, Delay, KillAfter, Loss, Partition
+from cluster.topology import apiservers, workers
 from tests.zoo.simulated_cluster import SimulatedCluster, attempt
 
 MANAGERS, SCHEDULERS = "kube-controller-manager", "kube-scheduler"

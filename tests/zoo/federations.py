@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
-from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.scenario.model import Scenario
-from cluster._experiments.scenario.reader import read
+from capstan.checkers.registry import CHECKS
+from capstan.scenario.model import Scenario
+from capstan.scenario.reader import read
 
 _SHIPPED = Path(__file__).resolve().parents[2] / "scenarios"
 _TEXTS = {

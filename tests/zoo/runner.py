@@ -6,11 +6,11 @@ from dataclasses import dataclass
 
 import pytest
 
-from cluster._experiments.checkers.checker import Finding, Verdict
-from cluster._experiments.checkers.registry import evaluate
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.history.run import Run
-from cluster._world.sim import SimWorld
+from capstan.checkers.checker import Finding, Verdict
+from capstan.checkers.registry import evaluate
+from capstan.execution.runner import simulate
+from capstan.history.run import Run
+from cluster.sim import SimWorld
 from tests.zoo.bug import Bug
 from tests.zoo.scenarios import SCENARIOS, Scenario
 from tests.zoo.simulated_cluster import SimulatedCluster

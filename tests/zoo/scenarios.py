@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from cluster._experiments.checkers.registry import ManualCheckRequest
-from cluster._experiments.scenario import model
+from capstan.checkers.registry import ManualCheckRequest
+from capstan.scenario import model
 from tests.zoo import faults
 from tests.zoo.federations import FEDERATIONS
 from tests.zoo.simulated_cluster import Activity

@@ -1,6 +1,6 @@
 """A simulated cluster with an observer of its store, on which workloads and faults run side by side.
 
-The result is a `cluster._experiments.history.run.Run`, the input of the checks.
+The result is a `capstan.history.run.Run`, the input of the checks.
 """
 
 import asyncio
@@ -9,19 +9,19 @@ from dataclasses import asdict
 from random import Random
 from typing import Any
 
-from cluster._base.config import PROFILES, ClusterSpec
-from cluster._base.errors import StatusError
-from cluster._experiments.execution.cluster_hosts import connect_client, wait_nodes_ready
-from cluster._experiments.history.record import Recorder
-from cluster._experiments.history.run import Meta, Run
-from cluster._kubernetes.api.coordination.holder import holder_of
-from cluster._kubernetes.client.client import Client
-from cluster._kubernetes.topology import apiservers, masters, members, placements, workers
-from cluster._world.faults import Partition, Rule
-from cluster._world.interface import Spec
-from cluster._world.journal import Record
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
+from capstan.execution.cluster_hosts import connect_client, wait_nodes_ready
+from capstan.history.record import Recorder
+from capstan.history.run import Meta, Run
+from cluster.api.coordination.holder import holder_of
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.client.client import Client
+from cluster.config.spec import PROFILES, ClusterSpec
+from cluster.faults.rules import Partition, Rule
+from cluster.journal.records import Record
+from cluster.sim import SimWorld
+from cluster.topology import apiservers, masters, members, placements, workers
+from cluster.world.interface import Spec
 from store.client.client import StoreClient
 from tests.zoo.store_observer import StoreObserver
 

@@ -8,10 +8,10 @@ import asyncio
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from cluster._base.errors import StatusError
-from cluster._experiments.history.run import ObjectEvent
-from cluster._kubernetes.api.meta import key_of
-from cluster._kubernetes.apiserver.storage.objects import decode
+from capstan.history.run import ObjectEvent
+from cluster.api.meta import key_of
+from cluster.apiserver.storage.objects import decode
+from cluster.base.errors import StatusError
 from store.client.client import StoreClient, WatchBatch
 
 Object = dict[str, Any]

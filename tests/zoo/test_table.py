@@ -4,8 +4,8 @@ from collections import Counter
 
 import pytest
 
-from cluster._experiments.checkers.registry import CHECKS
-from tests.test_architecture import ROOT, Module
+from capstan.checkers.registry import CHECKS
+from tests.architecture.source import ROOT, Module
 from tests.zoo.bugs import ALL
 from tests.zoo.bugs.store import PROOF
 from tests.zoo.known_seeds import KNOWN_SEEDS

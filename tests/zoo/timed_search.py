@@ -16,14 +16,14 @@ from typing import Any
 import pytest
 
 from bench.hunt import KEPT_OUT, TUNING, Search
-from cluster._base.errors import UsageError
-from cluster._experiments.campaign.scenario_job import simulate_and_judge
-from cluster._experiments.hunt.drawing import catalogue_of, draw_in_theme, draw_move, end_of, stage_of
-from cluster._experiments.hunt.plan import Move
-from cluster._experiments.hunt.realizing import for_seed, realize
-from cluster._experiments.scenario import files
-from cluster._experiments.scenario.model import Scenario
-from cluster._experiments.scenario.yaml_source import suggest
+from capstan.campaign.scenario_job import simulate_and_judge
+from capstan.hunt.drawing import catalogue_of, draw_in_theme, draw_move, end_of, stage_of
+from capstan.hunt.plan import Move
+from capstan.hunt.realizing import for_seed, realize
+from capstan.scenario import files
+from capstan.scenario.model import Scenario
+from capstan.scenario.yaml_source import suggest
+from cluster.base.errors import UsageError
 from tests.store.bugs import ALL as STORE
 from tests.zoo.bugs import ALL as ZOO
 

@@ -2,9 +2,9 @@
 
 import json
 
-from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.scenario.model import Scenario
-from cluster._experiments.scenario.reader import read
+from capstan.checkers.registry import CHECKS
+from capstan.scenario.model import Scenario
+from capstan.scenario.reader import read
 from tests.zoo.objects import pod, service, workload
 
 _TOLERATIONS = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 3}]

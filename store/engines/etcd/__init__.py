@@ -8,6 +8,6 @@
     router                       chooses members, retries reads, and retries writes when that is safe
     client, watch, compaction    the interface of `StoreClient`; periodic compaction
 
-The members are hosts that `cluster._kubernetes.upstream` runs, or those of an etcd that the user runs. The engine needs
+The members are hosts that `cluster.upstream` runs, or those of an etcd that the user runs. The engine needs
 the extra `etcd` and real sockets.
 """

@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable
 from typing import Any, cast
 
-from cluster._base.http2 import REFUSED_STREAM, Header, ProtocolError
+from cluster.base.http2 import REFUSED_STREAM, Header, ProtocolError
 from store.engines.etcd.endpoints import Endpoint
 from store.engines.etcd.errors import (
     CANCELLED,

@@ -6,9 +6,9 @@ Revisions are those of etcd. The members are called `etcd-0`, `etcd-1`, ... in t
 import asyncio
 from collections.abc import Sequence
 
-from cluster._base.config import Etcd
-from cluster._base.errors import StatusError
-from cluster._world.host import Address, Host
+from cluster.base.errors import StatusError
+from cluster.config.spec import Etcd
+from cluster.world.host import Address, Host
 from store.client.client import Conflicts, LeaseInfo, MemberStatus
 from store.engines.etcd import messages
 from store.engines.etcd.router import EtcdRouter

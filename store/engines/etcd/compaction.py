@@ -7,7 +7,7 @@ whose compare-and-set of its version succeeds does the work. A failed round is n
 import asyncio
 from typing import NamedTuple
 
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 from store.engines.etcd.client import EtcdClient
 from store.mvcc.values import Compare, Put, Range, RangeResult
 

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
-from cluster._base.errors import UsageError
-from cluster._world.host import Address
+from cluster.base.errors import UsageError
+from cluster.world.host import Address
 
 CLIENT_PORT = 2379
 REMEDY = "such as http://127.0.0.1:2379 or master-0=https://127.0.0.1:2379"

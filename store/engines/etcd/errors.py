@@ -7,7 +7,7 @@ code.
 from collections.abc import Mapping
 from urllib.parse import unquote
 
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 
 CANCELLED, UNKNOWN, INVALID, DEADLINE, NOT_FOUND, EXISTS, DENIED, EXHAUSTED = 1, 2, 3, 4, 5, 6, 7, 8
 PRECONDITION, OUT_OF_RANGE, UNIMPLEMENTED, INTERNAL, UNAVAILABLE, DATA_LOSS, UNAUTHENTICATED = 9, 11, 12, 13, 14, 15, 16

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from hpack import Decoder
 from hpack.exceptions import HPACKError
 
-from cluster._base.http2 import (
+from cluster.base.http2 import (
     ACK,
     CANCEL,
     CONTINUATION,

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 from store.engines.etcd.protobuf import (
     Value,
     bytes_field,

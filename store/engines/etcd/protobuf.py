@@ -3,9 +3,9 @@
 Messages are defined in `messages`. Callers have to ignore field numbers that they do not know.
 """
 
-from cluster._base.errors import StatusError
-from cluster._base.protobuf import message_field as message_field
-from cluster._base.protobuf import varint
+from cluster.base.errors import StatusError
+from cluster.base.protobuf import message_field as message_field
+from cluster.base.protobuf import varint
 
 VARINT, FIXED64, LENGTH, FIXED32 = 0, 1, 2, 5
 _U64 = 1 << 64

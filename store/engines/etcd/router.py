@@ -8,8 +8,8 @@ were on their way to the old one, and etcd does not tell the client.
 import asyncio
 from dataclasses import dataclass
 
-from cluster._base.backoff import Backoff
-from cluster._base.errors import StatusError
+from cluster.base.backoff import Backoff
+from cluster.base.errors import StatusError
 from store.engines.etcd.errors import RpcError, status_error
 from store.engines.etcd.messages import STATUS, header_of, status_of
 from store.engines.etcd.transport import Transport

@@ -13,11 +13,11 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from cluster._base.config import Etcd
-from cluster._base.documents import encoding
-from cluster._base.errors import UsageError
-from cluster._base.http2 import Header, header_block
-from cluster._world.host import Links
+from cluster.base.documents import encoding
+from cluster.base.errors import UsageError
+from cluster.base.http2 import Header, header_block
+from cluster.config.spec import Etcd
+from cluster.world.host import Links
 from store.engines.etcd import messages
 from store.engines.etcd.channel import Channel, Duplex, dial
 from store.engines.etcd.endpoints import Endpoint, endpoints

@@ -10,8 +10,8 @@ from collections.abc import Callable
 from types import TracebackType
 from typing import NamedTuple
 
-from cluster._base.errors import StatusError
-from cluster._world.host import Address
+from cluster.base.errors import StatusError
+from cluster.world.host import Address
 from store.engines.etcd import messages
 from store.engines.etcd.channel import Duplex
 from store.engines.etcd.errors import UNAVAILABLE, UNKNOWN, RpcError, needs_new_token, status_error

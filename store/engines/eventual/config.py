@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from cluster._base.errors import UsageError
+from cluster.base.errors import UsageError
 from store.engines.eventual.replica import STRIDE, ReplicaSettings
 
 

@@ -6,8 +6,8 @@ The formats are those of store/wal and store/snapshot. After an OSError from the
 from dataclasses import dataclass
 from typing import Any
 
-from cluster._world.host import Disk
-from cluster._world.wire import WireError, pack, unpack
+from cluster.bus.wire import WireError, pack, unpack
+from cluster.world.host import Disk
 from store.snapshot.format import SnapshotError, decode_snapshot, encode_snapshot, snapshot_name
 from store.wal import format as wal_format
 from store.wal.log import WriteAheadLog

@@ -10,13 +10,12 @@ import asyncio
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from cluster._base.errors import StatusError
-from cluster._world.decisions.conflicts import writes_dropped
-from cluster._world.decisions.values import record
-from cluster._world.host import Host
-from cluster._world.rpc import Rpc
-from cluster._world.wire import WireError
-from store._teaching.replica_state import ReplicaState
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.bus.wire import WireError
+from cluster.journal.decisions.conflicts import writes_dropped
+from cluster.journal.decisions.values import record
+from cluster.world.host import Host
 from store.engines.eventual.config import Config
 from store.engines.eventual.disk import Journal, RecoveredJournal
 from store.engines.eventual.replica import COMMIT, Replica
@@ -25,6 +24,7 @@ from store.engines.eventual.service import EventualService
 from store.engines.eventual.values import Conflict
 from store.server.fatal_errors import halt_on_disk_error
 from store.snapshot.format import SnapshotError
+from store.teaching.replica_state import ReplicaState
 
 __all__ = ["Config", "EventualMember", "run"]
 

@@ -16,8 +16,8 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from cluster._base.errors import InvariantViolation, StatusError
-from cluster._world.wire import pack
+from cluster.base.errors import InvariantViolation, StatusError
+from cluster.bus.wire import pack
 from store.engines.eventual import rows
 from store.engines.eventual.clock import HybridClock
 from store.engines.eventual.merkle import MerkleTree

@@ -17,8 +17,8 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from cluster._base.errors import StatusError
-from cluster._world.rpc import Request, Responder, Rpc
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Request, Responder, Rpc
 from store.engines.eventual import rows
 from store.engines.eventual.config import Config
 from store.engines.eventual.disk import read_hints, write_hints

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Sequence
 from hashlib import blake2b
 from typing import Any, NamedTuple
 
-from cluster._base.errors import StatusError
-from cluster._world.wire import pack, unpack
+from cluster.base.errors import StatusError
+from cluster.bus.wire import pack, unpack
 from store.engines.eventual.merkle import BITS, DEPTH, FAN, Reply, TreeNode
 from store.engines.eventual.values import Conflict, Record, Stamp, Vector
 from store.mvcc.rows import KeyRow

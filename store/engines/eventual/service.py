@@ -8,9 +8,9 @@ import asyncio
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from cluster._base.errors import StatusError
-from cluster._world.rpc import Request, Responder, Rpc, Sender
-from cluster._world.wire import pack
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Request, Responder, Rpc, Sender
+from cluster.bus.wire import pack
 from store.client.requests import answer_of, txn_of
 from store.engines.eventual.config import Config
 from store.server import commands

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from cluster._base.errors import UsageError
+from cluster.base.errors import UsageError
 
 SERIALIZERS = ("msgpack", "json")
 

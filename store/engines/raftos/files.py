@@ -12,7 +12,7 @@ import asyncio
 import io
 from types import TracebackType
 
-from cluster._world.host import Disk
+from cluster.world.host import Disk
 
 
 class Files:

@@ -1,7 +1,7 @@
 """Adapts a copy of the package raftos to the host's disk.
 
 Its algorithm is unchanged: no method of its states or its log is replaced. Besides the parts that
-store/_raftos/package.py replaces in every copy, these are replaced here:
+store/engines/raftos_repaired/package.py replaces in every copy, these are replaced here:
 
     serializers                msgpack 1.0 has removed `unpackb(encoding=...)`, and rejects the line feed after each
                                record of the log
@@ -16,10 +16,10 @@ from typing import Any, NamedTuple
 
 import msgpack
 
-from cluster._world.host import Host
-from store._raftos import package
+from cluster.world.host import Host
 from store.engines.raftos.config import Config
 from store.engines.raftos.files import Files
+from store.engines.raftos_repaired import package
 
 FOLDER = "raftos/"
 PARTS = package.PARTS

@@ -9,16 +9,16 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
-from cluster._base.errors import HaltError, StatusError
-from cluster._world.host import Host
-from cluster._world.rpc import Request, Responder, Rpc
-from store._raftos.package import PORT
+from cluster.base.errors import HaltError, StatusError
+from cluster.bus.rpc import Request, Responder, Rpc
+from cluster.world.host import Host
 from store.engines.raftos.config import Config
 from store.engines.raftos.files import Files
 from store.engines.raftos.history import History
 from store.engines.raftos.loader import FOLDER, RaftosModules, load_raftos
 from store.engines.raftos.registers import key_values, newest
 from store.engines.raftos.service import RaftosService
+from store.engines.raftos_repaired.package import PORT
 from store.server.fatal_errors import halt_on_disk_error
 
 __all__ = ["Config", "RaftosMember", "UnreadableError", "run"]

@@ -9,9 +9,9 @@ import hashlib
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from cluster._base.errors import StatusError
-from cluster._world.rpc import Request, Responder, Rpc, Sender
-from cluster._world.wire import pack
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Request, Responder, Rpc, Sender
+from cluster.bus.wire import pack
 from store.client.client import MemberStatus
 from store.engines.raftos.config import Config
 from store.engines.raftos.registers import delete, put, space_of, txn, update

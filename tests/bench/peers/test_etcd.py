@@ -9,7 +9,7 @@ from bench.peers.etcd_load import EtcdClients
 from bench.samples import Cell
 from bench.store_loaders import LoadError
 from bench.store_workload import PREFIX
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 
 pytestmark = [
     pytest.mark.proc,

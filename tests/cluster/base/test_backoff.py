@@ -6,7 +6,7 @@ from random import Random
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster._base.backoff import Backoff
+from cluster.base.backoff import Backoff
 
 KUBERNETES = Backoff(10.0, 300.0)
 

@@ -4,8 +4,8 @@ import ast
 
 import pytest
 
-from cluster._base.compiled import ROOT
-from cluster._base.compiled.build import SOURCES
+from cluster.base.compiled.build import SOURCES
+from cluster.base.installation import ROOT
 
 
 @pytest.mark.parametrize("source", SOURCES)

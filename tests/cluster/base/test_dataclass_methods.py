@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from cluster._base import compiled, errors
-from cluster._base.compiled import dataclass_methods
+from cluster.base import compiled, errors
+from cluster.base.compiled import dataclass_methods
 
 
 @pytest.fixture(autouse=True)
@@ -84,10 +84,10 @@ def test_the_dataclasses_of_other_packages_are_left_alone():
 @pytest.mark.parametrize(
     ("typed", "argv", "is_ours"),
     [
-        ("python -P -m cluster._world.proc 5 topology", "-m 5 topology", True),
-        ("python -m cluster._experiments.campaign.worker", "-m", True),
-        ("python -m pytest cluster._world.proc", "-m cluster._world.proc", False),
-        ("python mine.py -m cluster._world.proc", "mine.py -m cluster._world.proc", False),
+        ("python -P -m cluster.proc 5 topology", "-m 5 topology", True),
+        ("python -m capstan.campaign.worker", "-m", True),
+        ("python -m pytest cluster.proc", "-m cluster.proc", False),
+        ("python mine.py -m cluster.proc", "mine.py -m cluster.proc", False),
         ("python", "", False),
     ],
 )

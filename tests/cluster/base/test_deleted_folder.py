@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base import durable
-from cluster._base.state_folder import make_private_folder, make_subfolder
-from cluster._world.proc.transport.curve_keys import KeyFolder
-from nodes._runtime.interface import RuntimeFailure, Volume
-from nodes._runtime.tools import install_tools
-from nodes._runtime.volume_folders import VolumeFolders
+from cluster.base.files import durable
+from cluster.base.files.state_folder import make_private_folder, make_subfolder
+from cluster.bus.zeromq.curve_keys import KeyFolder
+from nodes.runtime.interface import RuntimeFailure, Volume
+from nodes.runtime.tools import install_tools
+from nodes.runtime.volume_folders import VolumeFolders
 
 ROOT = Path(__file__).parents[3]
 MAKES_PARENTS = re.compile(r"parents=True|makedirs\(|copytree\(")
@@ -59,8 +59,9 @@ def test_a_members_folder_stays_deleted_under_both_of_its_names(home):
     assert not home.exists()
 
 
-@pytest.mark.parametrize("package", ["cluster/_world", "cluster/_kubernetes", "nodes", "store"])
+@pytest.mark.parametrize("package", ["cluster", "nodes", "store"])
 def test_no_code_of_a_cluster_makes_parents_unguarded(package):
     for file in (ROOT / package).rglob("*.py"):
-        if file.name != "rootfs.py":  # it works after the change of root, with the machine's folders out of sight
+        # rootfs.py works after the change of root, and images and `base` write outside of a cluster's folder.
+        if file.name != "rootfs.py" and file.relative_to(ROOT).parts[1] not in ("base", "images"):
             assert not MAKES_PARENTS.search(file.read_text()), f"{file} should call make_subfolder"

@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster._base.framing import FrameBuffer, encode_frame, iter_frames, read_frame
-from cluster._world.journal import frame, read
+from cluster.base.framing import FrameBuffer, encode_frame, iter_frames, read_frame
+from cluster.journal.records import frame, read
 
 PAYLOADS = st.lists(st.binary(max_size=20), max_size=6)
 

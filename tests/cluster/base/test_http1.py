@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from cluster._base import http1
+from cluster.base import http1
 
 
 def read(data, *, ends=True):

@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from cluster._base import libraries
-from cluster._base.libraries import ROOT, install_command
+from cluster.base import libraries
+from cluster.base.libraries import ROOT, install_command
 
 
 def test_the_libraries_of_an_extra_go_into_the_running_python():

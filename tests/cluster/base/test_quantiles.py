@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster._base.quantiles import percentile, quantile
+from cluster.base.quantiles import percentile, quantile
 
 
 def test_percentiles_by_nearest_rank():

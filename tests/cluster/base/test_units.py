@@ -2,8 +2,8 @@
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._base.units import parse_duration, parse_share
+from cluster.base.errors import UsageError
+from cluster.base.units import parse_duration, parse_share
 
 
 @pytest.mark.parametrize(

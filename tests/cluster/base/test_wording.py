@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster._base.wording import aligned, and_more, counted, first_few, in_series, listed, markdown_table
+from cluster.base.wording import aligned, and_more, counted, first_few, in_series, listed, markdown_table
 
 
 @pytest.mark.parametrize(

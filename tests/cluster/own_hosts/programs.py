@@ -5,7 +5,7 @@ import textwrap
 import yaml
 
 import capstan
-from cluster._experiments.history.own_hosts import decisions_in
+from capstan.history.own_hosts import decisions_in
 
 HEADER = "import asyncio\nimport capstan\n"
 """The first line of a test's own code is line 3."""

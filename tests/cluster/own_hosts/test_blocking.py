@@ -17,11 +17,11 @@ import psutil
 import pytest
 
 import capstan
-from cluster._own_hosts import watchdog
-from cluster._own_hosts.guard import Guard
-from cluster._own_hosts.stalls import Limits, Sample, Stall, Stalls
-from cluster._world.proc.supervisor import os_process
-from cluster._world.sim import loop
+from cluster.own_hosts import watchdog
+from cluster.own_hosts.guard import Guard
+from cluster.own_hosts.stalls import Limits, Sample, Stall, Stalls
+from cluster.sim import loop
+from cluster.supervisor import os_process
 from tests.cluster.own_hosts.programs import decided, run, scenario, write
 
 WAITS, COMPUTES, SPINS = "this call blocks", "this code computes for too long", "this loop never lets time pass"

@@ -4,10 +4,10 @@ import pytest
 import yaml
 
 import capstan
-from cluster._base.errors import UsageError
-from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.scenario import reader, writer
-from cluster._world.choices import parse_moment
+from capstan.checkers.registry import CHECKS
+from capstan.scenario import reader, writer
+from cluster.base.errors import UsageError
+from cluster.world.choices import parse_moment
 from tests.cluster.own_hosts.programs import decided, run, scenario, write
 
 COUNTER = """

@@ -3,9 +3,9 @@
 import pytest
 
 import capstan
-from cluster._experiments.hunt import added_hosts, drawing
-from cluster._experiments.hunt.realizing import faults_of, for_seed, plan_of, validate
-from cluster._experiments.scenario import reader
+from capstan.hunt import added_hosts, drawing
+from capstan.hunt.realizing import faults_of, for_seed, plan_of, validate
+from capstan.scenario import reader
 from tests.cluster.own_hosts.programs import scenario, write
 from tests.cluster.own_hosts.test_precedents import POD
 

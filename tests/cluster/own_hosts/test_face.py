@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 import capstan
-from cluster._own_hosts.api import Api
-from cluster._own_hosts.disk import Disk
-from cluster._own_hosts.store import Store
+from cluster.own_hosts.api import Api
+from cluster.own_hosts.disk import Disk
+from cluster.own_hosts.store import Store
 from tests.cluster.own_hosts.programs import decided, run
 
 WORLDS = ["sim", pytest.param("proc", marks=pytest.mark.proc)]

@@ -3,9 +3,9 @@
 import pytest
 
 import capstan
-from cluster._experiments.hunt.realizing import faults_of, plan_of
-from cluster._experiments.scenario import reader
-from cluster._experiments.scenario.actions import ACTIONS
+from capstan.hunt.realizing import faults_of, plan_of
+from capstan.scenario import reader
+from capstan.scenario.actions import ACTIONS
 from tests.cluster.own_hosts.programs import decided, run, scenario
 
 DETECTOR = """

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster._own_hosts.limits import Limit
+from cluster.own_hosts.limits import Limit
 from tests.cluster.own_hosts.programs import decided, run
 
 

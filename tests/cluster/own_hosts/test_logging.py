@@ -4,7 +4,7 @@ import logging
 
 import pytest
 
-from cluster._experiments.history.own_hosts import printed_lines
+from capstan.history.own_hosts import printed_lines
 from tests.cluster.own_hosts.programs import run
 
 LOGGED = {

@@ -9,15 +9,15 @@ from dataclasses import replace
 import pytest
 
 import capstan
-from cluster._base.spool import Spool
-from cluster._entrances.cli.main import main
-from cluster._experiments.checkers.measures import measures_of
-from cluster._experiments.checkers.registry import ManualCheckRequest, evaluate
-from cluster._experiments.history import bodies
-from cluster._experiments.report import message_rows
-from cluster._world.journal import JOURNAL_SPOOLING, SEND
-from cluster._world.wire import pack
-from tests.cluster.experiments.checkers.runs import write as answered_write
+from capstan.checkers.measures import measures_of
+from capstan.checkers.registry import ManualCheckRequest, evaluate
+from capstan.cli.main import main
+from capstan.history import bodies
+from capstan.report import message_rows
+from cluster.base.files.spool import Spool
+from cluster.bus.wire import pack
+from cluster.journal.records import JOURNAL_SPOOLING, SEND
+from tests.capstan.checkers.runs import write as answered_write
 from tests.cluster.own_hosts import programs
 from tests.cluster.own_hosts.programs import run, write
 

@@ -8,7 +8,7 @@ import sys
 import pytest
 
 import capstan
-from cluster._own_hosts.repeatability import unrepeatable_uses
+from cluster.own_hosts.repeatability import unrepeatable_uses
 from tests.cluster.own_hosts.programs import decided, run, scenario, write
 
 WHILE_RUNNING = {

@@ -6,7 +6,7 @@ import textwrap
 import pytest
 
 import capstan
-from cluster._library.connection.host_output import MOST_LINES
+from capstan.connection.host_output import MOST_LINES
 
 
 @pytest.fixture

@@ -3,12 +3,12 @@
 import pytest
 
 import capstan
-from cluster._experiments.campaign.scenario_job import simulate_and_judge, summarize_run
-from cluster._experiments.checkers.registry import evaluate
-from cluster._experiments.history.host_states import broken_rules, ending_rule
-from cluster._experiments.report.summary import summary
-from cluster._experiments.scenario import reader
-from cluster._own_hosts import guard, watchdog
+from capstan.campaign.scenario_job import simulate_and_judge, summarize_run
+from capstan.checkers.registry import evaluate
+from capstan.history.host_states import broken_rules, ending_rule
+from capstan.report.summary import summary
+from capstan.scenario import reader
+from cluster.own_hosts import guard, watchdog
 from tests.cluster.own_hosts.programs import run, scenario, write
 
 WORLDS = ["sim", pytest.param("proc", marks=pytest.mark.proc)]

@@ -7,26 +7,26 @@ import pytest
 import yaml
 
 import capstan
-from cluster._entrances.cli.main import main
-from cluster._experiments.campaign import aimed_job
-from cluster._experiments.campaign.aimed_hunt import AimedHunt
-from cluster._experiments.campaign.result import unknown
-from cluster._experiments.checkers.registry import evaluate
-from cluster._experiments.execution.context import RunEnvironment
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.hunt.realizing import faults_of, plan_of
-from cluster._experiments.hunt.seed_order import order_of
-from cluster._experiments.report.summary import summary
-from cluster._experiments.report.walkthrough.words import walkthrough_of
-from cluster._experiments.scenario import files, writer
-from cluster._experiments.search.abstraction import Abstraction
-from cluster._experiments.search.assumptions import Assumptions, assumptions_of, left_out
-from cluster._experiments.search.attempts import Attempt, Taken, Trace
-from cluster._experiments.search.labels import Label
-from cluster._experiments.search.moves import Tactic, allowed_moves, choice_at
-from cluster._experiments.search.planner import Planner
-from cluster._experiments.search.steering import Steering
-from cluster._world.choices import UNTIL_HEALING, Choice, parse_moment
+from capstan.campaign import aimed_job
+from capstan.campaign.aimed_hunt import AimedHunt
+from capstan.campaign.result import unknown
+from capstan.checkers.registry import evaluate
+from capstan.cli.main import main
+from capstan.execution.context import RunEnvironment
+from capstan.execution.runner import simulate
+from capstan.hunt.realizing import faults_of, plan_of
+from capstan.hunt.seed_order import order_of
+from capstan.report.summary import summary
+from capstan.report.walkthrough.words import walkthrough_of
+from capstan.scenario import files, writer
+from capstan.search.abstraction import Abstraction
+from capstan.search.assumptions import Assumptions, assumptions_of, left_out
+from capstan.search.attempts import Attempt, Taken, Trace
+from capstan.search.labels import Label
+from capstan.search.moves import Tactic, allowed_moves, choice_at
+from capstan.search.planner import Planner
+from capstan.search.steering import Steering
+from cluster.world.choices import UNTIL_HEALING, Choice, parse_moment
 from tests.cluster.own_hosts.programs import run, scenario, write
 
 ISSUER = """

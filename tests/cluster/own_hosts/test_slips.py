@@ -15,9 +15,9 @@ from typing import NamedTuple
 import pytest
 
 import capstan
-from cluster._entrances.cli.main import main
-from cluster._experiments.campaign.scenario_job import simulate_and_judge, summarize_run
-from cluster._experiments.scenario import files
+from capstan.campaign.scenario_job import simulate_and_judge, summarize_run
+from capstan.cli.main import main
+from capstan.scenario import files
 from tests.cluster.own_hosts.programs import scenario
 
 MEMORY = 10**9

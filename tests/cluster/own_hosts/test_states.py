@@ -9,11 +9,11 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import capstan
-from cluster._experiments.history.host_states import states_at
-from cluster._own_hosts.showing import OwnState
-from cluster._world import wire
-from cluster._world.shown_states import STATE, ShownStates
-from cluster._world.state_words import brief_state
+from capstan.history.host_states import states_at
+from cluster.bus import wire
+from cluster.journal.shown_states import STATE, ShownStates
+from cluster.journal.state_words import brief_state
+from cluster.own_hosts.showing import OwnState
 from tests.cluster.own_hosts.programs import run
 
 SCALARS = st.none() | st.integers(-2, 300) | st.sampled_from(["a", "at", b"\x91"])

@@ -3,7 +3,7 @@
 import pytest
 
 import capstan
-from cluster._experiments.scenario import reader, writer
+from capstan.scenario import reader, writer
 from tests.cluster.own_hosts.programs import decided, run, scenario, write
 
 WORLDS = ["sim", pytest.param("proc", marks=pytest.mark.proc)]

@@ -2,12 +2,12 @@
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._experiments.campaign import artifacts
-from cluster._experiments.campaign.shrink import FailingCase, ShrinkResult
-from cluster._experiments.checkers.registry import evaluate
-from cluster._experiments.report.walkthrough.words import walkthrough_of
-from cluster._experiments.scenario import files
+from capstan.campaign import artifacts
+from capstan.campaign.shrink import FailingCase, ShrinkResult
+from capstan.checkers.registry import evaluate
+from capstan.report.walkthrough.words import walkthrough_of
+from capstan.scenario import files
+from cluster.base.errors import UsageError
 from tests.cluster.own_hosts.programs import run, scenario, write
 
 IDS = """
@@ -56,7 +56,7 @@ def test_an_interrupted_run_does_not_pass_for_that_of_the_finding(tmp_path, monk
 
     write(tmp_path, IDS)
     found = files.load(scenario(tmp_path))
-    monkeypatch.setattr("cluster._world.sim.SimWorld.run", lambda world, work: (work.close(), interrupt()))
+    monkeypatch.setattr("cluster.sim.SimWorld.run", lambda world, work: (work.close(), interrupt()))
     with pytest.raises(KeyboardInterrupt):
         artifacts.save_minimal(found, ShrinkResult(FailingCase(found, 0), "own", 0, True, True, ""), tmp_path)
 

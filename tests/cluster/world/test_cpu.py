@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from cluster._world.cpu.scheduler import MAX_QUEUE, Cgroup, CpuScheduler, thread_speeds
+from cluster.world.cpu.scheduler import MAX_QUEUE, Cgroup, CpuScheduler, thread_speeds
 from tests.fidelity.throttling import BAR, KEPT, Case, modelled
 
 

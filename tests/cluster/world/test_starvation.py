@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster._world.starvation import Period, Starvation
+from cluster.world.starvation import Period, Starvation
 
 BUSY, CALM = (0.1, 1.2), (0.1, 0.2)
 """The seconds that the processes have run and waited in half a second."""

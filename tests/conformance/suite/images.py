@@ -5,8 +5,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-from cluster._containers.images.load import load
-from cluster._containers.images.registry import REGISTRY, Registry
+from nodes.images.load import load
+from nodes.images.registry import REGISTRY, Registry
 from tests.debian_images import PATH, Layer, busybox_layer, docker_archive, load_as, program
 
 TOOLS = {

@@ -5,11 +5,11 @@ from dataclasses import dataclass
 from itertools import product
 from random import Random
 
-from cluster._base.errors import UsageError
-from cluster._experiments.execution.nemesis.registry import ACTION_FUNCTIONS
-from cluster._experiments.scenario import reader
-from cluster._experiments.scenario.actions import ACTIONS
-from cluster._experiments.scenario.model import ClusterShape
+from capstan.nemesis.actions.registry import ACTION_FUNCTIONS
+from capstan.scenario import reader
+from capstan.scenario.actions import ACTIONS
+from capstan.scenario.model import ClusterShape
+from cluster.base.errors import UsageError
 
 POD = "web"
 """Each case has a new pod of this name on worker-0."""

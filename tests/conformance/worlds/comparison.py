@@ -4,7 +4,7 @@ import traceback
 from dataclasses import dataclass
 from itertools import pairwise
 
-from cluster._experiments.scenario.actions import ACTIONS
+from capstan.scenario.actions import ACTIONS
 from tests.conformance.worlds.places import PLACES
 from tests.conformance.worlds.script import Outcome, Script, differences
 from tests.proc.harness import PATIENCE

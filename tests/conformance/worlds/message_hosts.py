@@ -4,7 +4,7 @@ import asyncio
 from collections import defaultdict
 from dataclasses import dataclass
 
-from cluster._world.rpc import Rpc
+from cluster.bus.rpc import Rpc
 
 PADDING = "x" * 1000
 BURST, PAUSE = 10, 0.002

@@ -10,9 +10,9 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from cluster._experiments.scenario.actions import ACTIONS
-from cluster._world.interface import Spec
-from cluster._world.rpc import Rpc
+from capstan.scenario.actions import ACTIONS
+from cluster.bus.rpc import Rpc
+from cluster.world.interface import Spec
 from tests.conformance.worlds.places import PLACES
 from tests.conformance.worlds.script import QUIET, SIMULATED_WAIT, Begin, End, Outcome
 from tests.proc.harness import PATIENCE

@@ -7,15 +7,15 @@ import tempfile
 from pathlib import Path
 
 from capstan import AsyncCluster
-from cluster._base.errors import StatusError, UsageError
-from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.execution.context import RunEnvironment
-from cluster._experiments.execution.run_log import ignore_progress
-from cluster._experiments.execution.runner import Runner
-from cluster._experiments.scenario import files
-from cluster._experiments.scenario.actions import ACTIONS
-from cluster._library.experiments.runs import on_own_processes
-from cluster._world.sim import SimWorld
+from capstan.checkers.registry import CHECKS
+from capstan.execution.context import RunEnvironment
+from capstan.execution.recording.run_log import ignore_progress
+from capstan.execution.runner import Runner
+from capstan.runs.runs import on_own_processes
+from capstan.scenario import files
+from capstan.scenario.actions import ACTIONS
+from cluster.base.errors import StatusError, UsageError
+from cluster.sim import SimWorld
 from tests.conformance.worlds.script import Begin, End
 
 NO_EXITS = {

@@ -7,8 +7,8 @@ import asyncio
 from contextlib import suppress
 from dataclasses import dataclass, field
 
-from cluster._base.errors import StatusError
-from cluster._experiments.execution.ended_containers import is_ready
+from capstan.nemesis.ended_containers import is_ready
+from cluster.base.errors import StatusError
 from tests.conformance.worlds.cases import POD
 from tests.conformance.worlds.views import OF_HOSTS, Viewer, hosts_of
 

@@ -3,8 +3,8 @@
 import re
 from collections import Counter
 
-from cluster._experiments.execution.context import OBSERVER
-from cluster._world.container_rules import KillContainer, PauseContainer, why_out_of_reach
+from capstan.execution.context import OBSERVER
+from cluster.faults.container_rules import KillContainer, PauseContainer, why_out_of_reach
 
 DRAWN_SUFFIX = re.compile(r"(?<=stress-worker-0)-.*")
 OF_HOSTS = ("state of", "boots of", "clock of", "held")

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import NamedTuple
 
-from cluster._kubernetes.api import meta, views
+from cluster.api import meta, views
 from tests.fidelity.api import now, until
 from tests.fidelity.cuts.drawn import wanted_pods
 from tests.fidelity.images import build_images

@@ -3,7 +3,7 @@
 from collections import defaultdict
 from itertools import pairwise
 
-from cluster._kubernetes.api import meta, views
+from cluster.api import meta, views
 from tests.fidelity.agreement import ClusterFailed, Outcome
 from tests.fidelity.cuts.drawn import wanted_pods
 from tests.fidelity.cuts.on_kubernetes import CHANGES, TIMEOUT, copy_name, is_whole

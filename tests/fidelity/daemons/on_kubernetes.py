@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import NamedTuple
 
-from cluster._kubernetes.api import meta, views
+from cluster.api import meta, views
 from tests.fidelity.api import Api, now, until
 from tests.fidelity.applications import IMAGE, PORT
 from tests.fidelity.daemons.drawn import NODES, PRIORITY_CLASSES

@@ -7,7 +7,7 @@ terminating or of the broken version.
 import math
 from collections import Counter
 
-from cluster._kubernetes.api import meta, views
+from cluster.api import meta, views
 from tests.fidelity.agreement import ClusterFailed, Outcome
 from tests.fidelity.daemons.on_kubernetes import NEW, STRUCK, serves, version_of
 

@@ -6,10 +6,10 @@ from dataclasses import replace
 from unittest import mock
 
 from capstan import AsyncCluster
-from cluster._base.config import WORKER_CAPACITY
-from cluster._experiments.execution.context import RunContext, configured
-from cluster._experiments.history.run import ObjectEvent
-from cluster._kubernetes.api import meta
+from capstan.execution.context import RunContext, configured
+from capstan.history.run import ObjectEvent
+from cluster.api import meta
+from cluster.config.spec import WORKER_CAPACITY
 from tests.fidelity.api import now
 from tests.fidelity.pressure.drawn import CAPACITY, DISK, MEMORY, VOLUME
 from tests.fidelity.pressure.manifests import SCRATCH, priority_classes

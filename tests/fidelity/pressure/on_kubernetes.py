@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from functools import partial
 from pathlib import Path
 
-from cluster._kubernetes.api import views
+from cluster.api import views
 from tests.debian_images import Layer, docker_archive
 from tests.fidelity.api import Api, until
 from tests.fidelity.images import SANDBOX

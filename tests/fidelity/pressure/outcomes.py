@@ -5,7 +5,7 @@ from collections import defaultdict
 from itertools import groupby
 from typing import NamedTuple
 
-from cluster._kubernetes.api import meta, views
+from cluster.api import meta, views
 
 TOLERANCE = 25.0
 """A kubelet measures, looks and reports in loops of 10 s each, whose phases are a matter of chance."""

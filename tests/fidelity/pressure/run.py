@@ -6,7 +6,7 @@ coroutine function that releases them.
 
 import asyncio
 
-from cluster._kubernetes.api import meta, views
+from cluster.api import meta, views
 from tests.fidelity.api import PATIENCE, now
 from tests.fidelity.pressure.drawn import KEEPER, LATECOMERS, TRANSITION
 from tests.fidelity.pressure.manifests import manifest

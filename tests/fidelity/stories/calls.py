@@ -5,9 +5,9 @@ from dataclasses import dataclass
 
 import httpx
 
-from cluster._base.errors import StatusError
-from cluster._kubernetes.api.kinds import KINDS
-from cluster._kubernetes.client.client import Client
+from cluster.api.kinds import KINDS
+from cluster.base.errors import StatusError
+from cluster.client.client import Client
 from tests.fidelity.api import path_of
 from tests.fidelity.kubernetes import BALANCER
 

@@ -7,8 +7,8 @@ began. A subject has aspects, such as a pod's readiness, and a change gives one 
 from collections import Counter, defaultdict
 from typing import NamedTuple
 
-from cluster._base.node_hosts import STATIC_PODS
-from cluster._kubernetes.api import meta, views
+from cluster.api import meta, views
+from cluster.config.node_hosts import STATIC_PODS
 from tests.fidelity.stories.recorder import MIRROR
 from tests.fidelity.stories.run import ELECTED, Step
 

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from functools import partial
 from random import Random
 
-from cluster._kubernetes.api import views
+from cluster.api import views
 from tests.fidelity.api import until
 from tests.fidelity.stories.calls import Request
 from tests.fidelity.stories.faults import (

@@ -4,12 +4,12 @@ import asyncio
 import ssl
 
 from capstan import AsyncCluster, StatusError
-from cluster._base.addresses import API_PORT, machine_ip
-from cluster._base.node_hosts import host_on
-from cluster._experiments.execution.workloads.http_real import RealNetwork
-from cluster._experiments.execution.workloads.http_request import HttpRequest
-from cluster._experiments.execution.workloads.http_simulated import SimulatedNetwork
-from cluster._experiments.execution.workloads.services import LINE
+from capstan.workloads.http_real import RealNetwork
+from capstan.workloads.http_request import HttpRequest
+from capstan.workloads.http_simulated import SimulatedNetwork
+from capstan.workloads.services import LINE
+from cluster.config.addresses import API_PORT, machine_ip
+from cluster.config.node_hosts import host_on
 from tests.fidelity.applications import ZONES
 from tests.fidelity.stories.calls import OverHttps, OverTheBus
 from tests.fidelity.stories.faults import (

@@ -4,8 +4,8 @@ import asyncio
 from contextlib import suppress
 from functools import partial
 
-from cluster._experiments.history.run import ObjectEvent
-from cluster._kubernetes.api import meta
+from capstan.history.run import ObjectEvent
+from cluster.api import meta
 from tests.fidelity.api import WATCHED, now
 from tests.fidelity.stories.calls import Failed, Request
 from tests.fidelity.stories.faults import MASTERS

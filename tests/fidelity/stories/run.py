@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from cluster._kubernetes.api import meta, views
+from cluster.api import meta, views
 from tests.fidelity.api import PATIENCE, now, until
 from tests.fidelity.kubernetes import BALANCER, CONTROL_PLANE_ROLE
 from tests.fidelity.stories.calls import NO_ANSWER, Failed, Request

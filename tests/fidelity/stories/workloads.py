@@ -1,6 +1,6 @@
 """The objects of stories. A pod states the nodes that it prefers, so that every run places it alike."""
 
-from cluster._kubernetes.api.kinds import KINDS
+from cluster.api.kinds import KINDS
 from tests.fidelity.images import WEB_SERVER
 from tests.fidelity.stories.faults import WORKERS
 

@@ -5,12 +5,12 @@ import asyncio
 from collections.abc import Mapping
 from typing import Any
 
-from cluster._base.errors import StatusError
-from cluster._kubernetes.api import meta
-from cluster._kubernetes.api.selectors import parse_field_selector
-from cluster._world.host import Host
-from cluster._world.rpc import Request, Rpc, Sender
-from cluster._world.wire import pack
+from cluster.api import meta
+from cluster.api.selectors import parse_field_selector
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Request, Rpc, Sender
+from cluster.bus.wire import pack
+from cluster.world.host import Host
 
 Object = dict[str, Any]
 KINDS = ("Pod", "Node", "Lease", "ConfigMap", "Secret", "Service", "Event")

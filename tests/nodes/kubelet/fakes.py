@@ -4,9 +4,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from cluster._base.backoff import Backoff
-from nodes._kubelet.observed_state import NEVER, Instant, Object, PodFacts
-from nodes._kubelet.podstate import (
+from cluster.base.backoff import Backoff
+from nodes.kubelet.observed_state import NEVER, Instant, Object, PodFacts
+from nodes.kubelet.podstate import (
     BackoffRules,
     Finish,
     PodActions,
@@ -15,9 +15,9 @@ from nodes._kubelet.podstate import (
     compute_pod_actions,
     is_ending,
 )
-from nodes._kubelet.podstatus import NodeAddress, render
-from nodes._kubelet.probes import Health
-from nodes._runtime.interface import Container, ContainerKey
+from nodes.kubelet.podstatus import NodeAddress, render
+from nodes.kubelet.probes import Health
+from nodes.runtime.interface import Container, ContainerKey
 
 RULES = BackoffRules(Backoff(10.0, 300.0), Backoff(1.0, 10.0))
 PLACE = NodeAddress("worker-0", "127.77.1.1")

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nodes._kubelet.admit import admit, requests
+from nodes.kubelet.admit import admit, requests
 from tests.nodes.kubelet.fakes import pod
 
 NODE = {"metadata": {"name": "worker-0", "labels": {"disk": "ssd", "size": "5"}}}

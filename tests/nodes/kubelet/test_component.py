@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from cluster._base.config import Timing
-from cluster._base.errors import StatusError
-from cluster._kubernetes.api import meta
-from cluster._world.faults import Duplicate, Loss, Partition, Reorder
-from cluster._world.interface import Spec, eventually
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
+from cluster.api import meta
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.config.spec import Timing
+from cluster.faults.rules import Duplicate, Loss, Partition, Reorder
+from cluster.sim import SimWorld
+from cluster.world.interface import Spec, eventually
 from tests.nodes.kubelet.fakeapi import FakeApi, Object
 
 TIMING = Timing().scaled(20)
@@ -37,7 +37,7 @@ class Bench:
             "zone": "zone-a",
             **config,
         }
-        await self.world.start("kubelet-0", "worker-0", Spec("nodes._kubelet.component:run", data))
+        await self.world.start("kubelet-0", "worker-0", Spec("nodes.kubelet.component:run", data))
 
     def pod(self, name: str, *containers: Object, **spec: Any) -> Object:
         made = list(containers) or [{"name": "main", "image": "nginx"}]

@@ -2,9 +2,9 @@
 
 import pytest
 
-from nodes._kubelet.environment import EnvironmentSources, MissingReference, environment
-from nodes._runtime.interface import Volume
-from nodes._runtime.volume_folders import VolumeFolders
+from nodes.kubelet.environment import EnvironmentSources, MissingReference, environment
+from nodes.runtime.interface import Volume
+from nodes.runtime.volume_folders import VolumeFolders
 
 
 def value_of(content, **more):

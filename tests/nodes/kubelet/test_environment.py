@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster._kubernetes.api.variables import expand
-from nodes._kubelet.environment import (
+from cluster.api.variables import expand
+from nodes.kubelet.environment import (
     EnvironmentSources,
     MissingReference,
     environment,
@@ -16,7 +16,7 @@ from nodes._kubelet.environment import (
     references,
     service_links,
 )
-from nodes._kubelet.volumes import mounts_of, volumes_of
+from nodes.kubelet.storage.volumes import mounts_of, volumes_of
 from tests.nodes.kubelet.fakes import pod
 
 PAINT = {"metadata": {"name": "paint"}, "data": {"colour": "red", "size": "9"}}

@@ -2,14 +2,14 @@
 
 import pytest
 
-from cluster._base.config import WORKER_CAPACITY
-from cluster._base.errors import UsageError
-from cluster._base.oom import oom_victim
-from cluster._containers.simulated.footprint import stated_uses
-from cluster._kubernetes.api.kubelet_settings import MEMORY, STORAGE, Threshold, settings_of
-from nodes._kubelet.eviction.pressure import Pressure, next_pressure
-from nodes._kubelet.eviction.qos import admit_under_pressure, oom_score_adj
-from nodes._kubelet.eviction.victims import PodUsage, first_victim, for_pressure, for_storage_limit
+from cluster.api.kubelet_settings import MEMORY, STORAGE, Threshold, settings_of
+from cluster.base.errors import UsageError
+from cluster.base.oom import oom_victim
+from cluster.config.spec import WORKER_CAPACITY
+from nodes.container_model.footprint import stated_uses
+from nodes.kubelet.eviction.pressure import Pressure, next_pressure
+from nodes.kubelet.eviction.qos import admit_under_pressure, oom_score_adj
+from nodes.kubelet.eviction.victims import PodUsage, first_victim, for_pressure, for_storage_limit
 
 CRITICAL = 2_000_000_000
 

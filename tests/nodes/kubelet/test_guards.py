@@ -5,10 +5,10 @@ import copy
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._library.spec.options import make_spec
-from cluster._world.interface import eventually
-from nodes._kubelet.admit import admit_sysctls
+from capstan.lifecycle.options.options import make_spec
+from cluster.base.errors import UsageError
+from cluster.world.interface import eventually
+from nodes.kubelet.admit import admit_sysctls
 from tests.nodes.kubelet.test_component import play
 
 

@@ -5,11 +5,11 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._base.errors import StatusError
-from nodes._kubelet.https.access import MAX_REVIEWS, Access, Credentials
-from nodes._kubelet.https.metrics import resource_page
-from nodes._kubelet.https.usage import ContainerSample, CpuCounters
-from nodes._runtime.interface import ContainerKey, ResourceUsage
+from cluster.base.errors import StatusError
+from nodes.kubelet.https.access import MAX_REVIEWS, Access, Credentials
+from nodes.kubelet.https.metrics import resource_page
+from nodes.kubelet.https.usage import ContainerSample, CpuCounters
+from nodes.runtime.interface import ContainerKey, ResourceUsage
 
 
 class Masters:

@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-import cluster._kubernetes.api.certificates.kinds  # noqa: F401  # it declares a format that a pod uses
-from cluster._kubernetes.api.schema import REGISTRY, ListOf, Struct
-from nodes._kubelet.environment import MissingReference
-from nodes._kubelet.pod_fields import BOTH, DONE, GAPS, REFUSED, SERVICE_ACCOUNT, event_message, is_set, not_applied
-from nodes._kubelet.volumes import volume_of
+import cluster.api.certificates.kinds  # noqa: F401  # it declares a format that a pod uses
+from cluster.api.schemas.schema import REGISTRY, ListOf, Struct
+from nodes.kubelet.environment import MissingReference
+from nodes.kubelet.pod_fields import BOTH, DONE, GAPS, REFUSED, SERVICE_ACCOUNT, event_message, is_set, not_applied
+from nodes.kubelet.storage.volumes import volume_of
 from tests.nodes.kubelet.fakes import pod
 
 MANUAL = Path(__file__).resolve().parents[3] / "docs/reference/pod-fields.md"

@@ -5,8 +5,8 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._base.config import PROFILES, Timing, parse
-from cluster._world.interface import eventually
+from cluster.config.spec import PROFILES, Timing, parse
+from cluster.world.interface import eventually
 from tests.nodes.kubelet.test_component import STUBBORN, TIMING, play
 
 KUBERNETES = PROFILES["kubernetes"]

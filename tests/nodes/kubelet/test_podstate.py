@@ -6,11 +6,11 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from cluster._base.config import Timing
-from nodes._kubelet.observed_state import Instant, PodFacts, PodFailure, recover_facts
-from nodes._kubelet.podstate import TERMINAL, BackoffRules, ReportBackoff
-from nodes._kubelet.probes import Health
-from nodes._runtime.interface import Container, ContainerKey
+from cluster.config.spec import Timing
+from nodes.kubelet.observed_state import Instant, PodFacts, PodFailure, recover_facts
+from nodes.kubelet.podstate import TERMINAL, BackoffRules, ReportBackoff
+from nodes.kubelet.probes import Health
+from nodes.runtime.interface import Container, ContainerKey
 from tests.examples import examples
 from tests.nodes.kubelet.fakes import EPOCH, RULES, Play, deleted, pod
 

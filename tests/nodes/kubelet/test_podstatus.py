@@ -5,10 +5,10 @@ from random import Random
 
 import pytest
 
-from cluster._kubernetes.api.core.pod_status_rules import status_update
-from cluster._kubernetes.api.field_errors import Errors
-from nodes._kubelet.observed_state import recover_facts
-from nodes._kubelet.podstatus import qos_class
+from cluster.api.core.pod_status_rules import status_update
+from cluster.api.validation.field_errors import Errors
+from nodes.kubelet.observed_state import recover_facts
+from nodes.kubelet.podstatus import qos_class
 from tests.nodes.kubelet.fakes import Play, pod
 
 

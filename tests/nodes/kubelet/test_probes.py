@@ -4,10 +4,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.scenario.reader import read
-from nodes._kubelet.probes import ProbeSpec, Purpose, begin, health, parse_probes, runnable, with_address
+from capstan.checkers.registry import CHECKS
+from capstan.execution.runner import simulate
+from capstan.scenario.reader import read
+from nodes.kubelet.probes import ProbeSpec, Purpose, begin, health, parse_probes, runnable, with_address
 
 HTTP = {"httpGet": {"path": "/", "port": 80}}
 

@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from cluster._kubernetes.api import meta, views
-from nodes._runtime.interface import RuntimeFailure
-from nodes._runtime.simulated import SimulatedRuntime
+from cluster.api import meta, views
+from nodes.runtime.interface import RuntimeFailure
+from nodes.runtime.simulated.runtime import SimulatedRuntime
 from tests.nodes.kubelet.test_component import play
 
 

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from cluster._kubernetes.api import meta
+from cluster.api import meta
 from tests.nodes.kubelet.test_component import play
 
 

@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from cluster._kubernetes.api import meta
-from cluster._world.faults import Partition
-from cluster._world.interface import eventually
+from cluster.api import meta
+from cluster.faults.rules import Partition
+from cluster.world.interface import eventually
 from tests.nodes.kubelet.test_component import STUBBORN, play
 from tests.nodes.kubelet.test_pod_timers import KUBERNETES, probe, seconds_until
 

@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster._base.addresses import machine_ip, pod_cidr, real_port, service_cidr
-from cluster._base.errors import StatusError, UsageError
-from nodes._network.ipam import Pool
+from cluster.base.errors import StatusError, UsageError
+from cluster.config.addresses import machine_ip, pod_cidr, real_port, service_cidr
+from nodes.network.ipam import Pool
 
 
 def test_the_address_plan() -> None:

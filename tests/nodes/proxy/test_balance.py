@@ -5,8 +5,8 @@ from random import Random
 
 import pytest
 
-from cluster._base.errors import UsageError
-from nodes._proxy.balance import EndpointBalancer
+from cluster.base.errors import UsageError
+from nodes.proxy.balance import EndpointBalancer
 from nodes.proxy.table import Endpoint, ForwardingRule, ServiceAddress
 
 KEY = ServiceAddress("127.7.240.1", 80, "TCP")

@@ -4,10 +4,10 @@ from functools import partial
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._world.interface import eventually
-from nodes._proxy import component
-from tests.cluster.kubernetes.apiserver.cluster import TIMING, Cluster, simulate
+from cluster.base.errors import UsageError
+from cluster.world.interface import eventually
+from nodes.proxy import component
+from tests.cluster.apiserver.cluster import TIMING, Cluster, simulate
 from tests.nodes.proxy.objects import endpoint, slice_of
 
 

@@ -2,7 +2,7 @@
 
 from random import Random
 
-from nodes._proxy.ready_table import SERVICE, SLICE, ReadyTable
+from nodes.proxy.ready_table import SERVICE, SLICE, ReadyTable
 from nodes.proxy.table import SERVICE_LABEL, ServiceTable
 
 

@@ -6,12 +6,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster._world.wire import pack
-from nodes._runtime.container_files import ContainerFiles
-from nodes._runtime.interface import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume
-from nodes._runtime.kept import Kept
-from nodes._runtime.logfile import tail_start
-from nodes._runtime.volume_folders import path_inside
+from cluster.bus.wire import pack
+from nodes.runtime.container_files import ContainerFiles
+from nodes.runtime.interface import ContainerKey, ContainerSpec, Mount, RuntimeFailure, Volume
+from nodes.runtime.kept import Kept
+from nodes.runtime.logfile import tail_start
+from nodes.runtime.volume_folders import path_inside
 
 KEY = ContainerKey("u-1", "main", 0)
 

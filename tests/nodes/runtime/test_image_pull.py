@@ -3,7 +3,7 @@
 import asyncio
 from copy import deepcopy
 
-from cluster._world.interface import eventually
+from cluster.world.interface import eventually
 from tests.nodes.kubelet.test_component import play
 
 

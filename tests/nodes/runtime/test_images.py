@@ -2,7 +2,7 @@
 
 import pytest
 
-from nodes._runtime.images import BUILTINS, PLACEHOLDER, program
+from nodes.runtime.images import BUILTINS, PLACEHOLDER, program
 
 
 @pytest.mark.parametrize(

@@ -6,9 +6,9 @@ from pathlib import Path
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nodes._runtime.interface import LogQuery
-from nodes._runtime.logfile import TIMES, read_log
-from nodes._runtime.logtimes import NOTE, LogTimes, add_timestamp
+from nodes.runtime.interface import LogQuery
+from nodes.runtime.logfile import TIMES, read_log
+from nodes.runtime.logtimes import NOTE, LogTimes, add_timestamp
 
 SECOND = 1_000_000_000
 

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from cluster._world.proc.sandbox.landlock import _without
-from cluster._world.proc.sandbox.spec import SYSTEM, is_within
-from nodes._runtime import machine_files as module
-from nodes._runtime.machine_files import machine_files, with_links
+from cluster.proc.sandbox.landlock import _without
+from cluster.proc.sandbox.spec import SYSTEM, is_within
+from nodes.runtime import machine_files as module
+from nodes.runtime.machine_files import machine_files, with_links
 
 
 @pytest.mark.parametrize("system", [*SYSTEM, "/usr/src", "/usr/local/src"])

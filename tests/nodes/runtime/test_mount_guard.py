@@ -5,12 +5,12 @@ import os
 
 import pytest
 
-from cluster._world.interface import eventually
-from nodes._kubelet import component
-from nodes._runtime.interface import ContainerKey, ContainerSpec, Mount, RuntimeFailure
-from nodes._runtime.mount_guard import SERVICE_ACCOUNT, names_path, refuse_machine_paths
-from nodes._runtime.process import ProcessRuntime
-from nodes._runtime.simulated import SimulatedRuntime
+from cluster.world.interface import eventually
+from nodes.kubelet import component
+from nodes.runtime.interface import ContainerKey, ContainerSpec, Mount, RuntimeFailure
+from nodes.runtime.mount_guard import SERVICE_ACCOUNT, names_path, refuse_machine_paths
+from nodes.runtime.process import ProcessRuntime
+from nodes.runtime.simulated.runtime import SimulatedRuntime
 from tests.nodes.kubelet.test_component import Bench, play
 
 KEY = ContainerKey("u-1", "main", 0)

@@ -8,8 +8,8 @@ from h2.config import H2Configuration
 from h2.connection import H2Connection
 from h2.events import DataReceived
 
-from nodes._kubelet.probes import parse_probes, with_address
-from nodes._runtime.network_probes import probe
+from nodes.kubelet.probes import parse_probes, with_address
+from nodes.runtime.network_probes import probe
 
 REDIRECTS = {"/go": "/bad", "/a/b": "../ok", "/loop": "/loop", "/away": "http://127.0.251.1/bad"}
 

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nodes._runtime.programs.redis import CommandError, Space, encode, read_command
+from nodes.runtime.programs.redis import CommandError, Space, encode, read_command
 
 
 class Clock:

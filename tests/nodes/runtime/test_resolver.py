@@ -2,10 +2,10 @@
 
 import pytest
 
-from cluster._base.address_plan import AddressPlan
-from nodes._kubelet.isolation import isolation_of
-from nodes._runtime import container_runtime
-from nodes._runtime.interface import RuntimeFailure
+from cluster.config.address_plan import AddressPlan
+from nodes.kubelet.isolation import isolation_of
+from nodes.runtime import container_runtime
+from nodes.runtime.interface import RuntimeFailure
 
 CLUSTER, MACHINE, OWN = "127.9.240.10", "127.255.0.53", "127.9.0.7"
 

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from nodes._runtime.container_files import ContainerFiles
-from nodes._runtime.interface import Mount, RuntimeFailure, Volume
-from nodes._runtime.volume_folders import VolumeFolders
+from nodes.runtime.container_files import ContainerFiles
+from nodes.runtime.interface import Mount, RuntimeFailure, Volume
+from nodes.runtime.volume_folders import VolumeFolders
 from tests.nodes.runtime.test_container_files import KEY, spec
 
 OLD = Volume("v", {"a": b"1", "sub/b": b"1", "old": b""}, mode=0o400)

@@ -13,20 +13,21 @@ from pathlib import Path
 import pytest
 
 import capstan
-from cluster._base.errors import StatusError
-from cluster._course.labs.definition import shipped_lab
-from cluster._course.labs.handins.exports import one_hand_in
-from cluster._course.labs.handins.students import rows_of
-from cluster._course.labs.submission import grade_submission
-from cluster._entrances.cli.lab_options import checked_lab
-from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.execution import helm, recorded_files
-from cluster._experiments.scenario import sections
-from cluster._experiments.scenario.actions import ACTIONS, FieldSpec
-from cluster._library.experiments.runs import load_scenario
-from cluster._library.real_hunt import job
-from cluster._library.real_hunt.folder import HuntFolder
-from cluster._library.real_hunt.hunt import RealHunt, RealOptions, begin
+from capstan.checkers.registry import CHECKS
+from capstan.cli.course.lab_options import checked_lab
+from capstan.course.labs.definition import shipped_lab
+from capstan.course.labs.handins.exports import one_hand_in
+from capstan.course.labs.handins.students import rows_of
+from capstan.course.labs.submission import grade_submission
+from capstan.execution import helm
+from capstan.execution.recording import recorded_files
+from capstan.hunt.real import job
+from capstan.hunt.real.folder import HuntFolder
+from capstan.hunt.real.hunt import RealHunt, RealOptions, begin
+from capstan.runs.runs import load_scenario
+from capstan.scenario import sections
+from capstan.scenario.actions import ACTIONS, FieldSpec
+from cluster.base.errors import StatusError
 from tests.proc.harness import Shell
 from tests.proc.inputs.kinds import KINDS, PASSWORD, Kind, kinds_for, write_project
 

@@ -17,11 +17,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._course.maelstrom import grading, node, process, world
-from cluster._course.maelstrom.challenges import CHALLENGES
-from cluster._course.maelstrom.workloads import Workload
-from cluster._entrances.cli.lab import grade_command, gradescope_command
+from capstan.cli.course.lab import grade_command, gradescope_command
+from capstan.course.maelstrom import grading, node, process, world
+from capstan.course.maelstrom.challenges import CHALLENGES
+from capstan.course.maelstrom.workloads import Workload
+from cluster.base.errors import UsageError
 from tests.proc.maelstrom.test_lab_run import expect, here, invoke, misbehave, solve  # noqa: F401
 
 pytestmark = pytest.mark.proc

@@ -11,15 +11,15 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from cluster._base.errors import UsageError
-from cluster._course.maelstrom import node, post, process
-from cluster._course.maelstrom.nemesis import NEMESES
-from cluster._course.maelstrom.workloads import WORKLOADS, Workload
-from cluster._entrances.cli.check import check_command
-from cluster._entrances.cli.lab_run import run_command
-from cluster._entrances.cli.report import report_command
-from cluster._world.proc import process_group
-from cluster._world.proc.supervisor.os_process import is_alive
+from capstan.cli.course.lab_run import run_command
+from capstan.cli.experiments.check import check_command
+from capstan.cli.experiments.report import report_command
+from capstan.course.maelstrom import node, post, process
+from capstan.course.maelstrom.nemesis import NEMESES
+from capstan.course.maelstrom.workloads import WORKLOADS, Workload
+from cluster.base.errors import UsageError
+from cluster.proc import process_group
+from cluster.supervisor.os_process import is_alive
 
 pytestmark = pytest.mark.proc
 SOLVER = str(Path(__file__).with_name("solver.py"))

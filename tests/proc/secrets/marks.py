@@ -15,7 +15,7 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
-from cluster._experiments.history.secret_search import within_base64
+from capstan.history.secrets.search import within_base64
 
 FILES = Path(__file__).parent / "files"
 MARK, LITERAL = "Zq7mark", "Zq7literal"

@@ -13,11 +13,11 @@ import aiohttp
 import click
 import pytest
 
-from cluster._entrances.cli.command_table import SHOWING_VALUES, shows_values
-from cluster._entrances.cli.main import cli
-from cluster._entrances.cli.typed_line import read_line
-from cluster._entrances.ui.guards import TOKEN_HEADER
-from cluster._experiments.history.secret_search import MASK
+from capstan.cli.command_table import SHOWING_VALUES, shows_values
+from capstan.cli.main import cli
+from capstan.cli.typed_line import read_line
+from capstan.history.secrets.search import MASK
+from capstan.ui.guards import TOKEN_HEADER
 from tests.proc.harness import PATIENCE, Shell
 from tests.proc.secrets import commands
 from tests.proc.secrets.marks import FILES, LITERAL, MARK, marks_in

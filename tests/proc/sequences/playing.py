@@ -19,13 +19,13 @@ from random import Random
 
 import yaml
 
-from cluster._base import chance
-from cluster._entrances.cli.exit_status import INTERRUPTED
-from cluster._entrances.cli.main import main
-from cluster._experiments.execution.runner import Runner
-from cluster._experiments.scenario import files
-from cluster._world.proc.layout import Layout
-from cluster._world.sim import SimWorld
+from capstan.cli.exit_status import INTERRUPTED
+from capstan.cli.main import main
+from capstan.execution.runner import Runner
+from capstan.scenario import files
+from cluster.base import chance
+from cluster.proc.layout import Layout
+from cluster.sim import SimWorld
 from tests.proc.sequences import recipes, states
 from tests.subnets import free_subnet
 

@@ -11,8 +11,8 @@ from random import Random
 
 import click
 
-from cluster._entrances.cli.main import cli
-from cluster._experiments.scenario.actions import ACTIONS
+from capstan.cli.main import cli
+from capstan.scenario.actions import ACTIONS
 
 
 @dataclass

@@ -4,12 +4,12 @@ import re
 from collections import Counter
 from dataclasses import dataclass
 
-from cluster._kubernetes.api.kinds import KINDS
-from cluster._library.explanation.evidence import evidence_of_cluster
-from cluster._library.explanation.simulated_evidence import evidence_of_simulation
-from cluster._world.decisions.values import DECISION
-from cluster._world.held_faults.listing import faults_in
-from cluster._world.proc.supervisor.control_protocol import STATES, call_blocking
+from capstan.why.gathering.evidence import evidence_of_cluster
+from capstan.why.gathering.simulated_evidence import evidence_of_simulation
+from cluster.api.kinds import KINDS
+from cluster.faults.held.listing import faults_in
+from cluster.journal.decisions.values import DECISION
+from cluster.supervisor.control_protocol import STATES, call_blocking
 
 _WRITTEN_KINDS = ("Deployment", "StatefulSet", "ConfigMap", "Secret", "Namespace", "Node", "Widget")
 _OF_THIS_CLUSTER = re.compile(r"last-applied|deployment\.kubernetes\.io/|capstan\.io/|node\.kubernetes\.io/")

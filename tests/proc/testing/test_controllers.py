@@ -11,15 +11,15 @@ from pathlib import Path
 import aiohttp
 import pytest
 
-from cluster._base.errors import UsageError
-from cluster._entrances.testing.baseline import place_of
-from cluster._entrances.testing.stale_cache.check import check_operator
-from cluster._entrances.testing.stale_cache.compare import Reference
-from cluster._entrances.testing.stale_cache.faults import FAULTS, reordered
-from cluster._entrances.testing.stale_cache.proxy import Proxy
-from cluster._entrances.testing.stale_cache.steps import read_steps
-from cluster._entrances.testing.stale_cache.trial import Options, Trial, Violated
-from cluster.testing.cluster import Cluster
+from capstan.testing.baseline import place_of
+from capstan.testing.fixture import Cluster
+from capstan.testing.stale_cache.check import check_operator
+from capstan.testing.stale_cache.compare import Reference
+from capstan.testing.stale_cache.faults import FAULTS, reordered
+from capstan.testing.stale_cache.proxy import Proxy
+from capstan.testing.stale_cache.steps import read_steps
+from capstan.testing.stale_cache.trial import Options, Trial, Violated
+from cluster.base.errors import UsageError
 from tests.clients.place import config_map, definition, deployment, needed, pond
 from tests.proc.harness import Shell
 from tests.subnets import free_subnet
@@ -184,7 +184,7 @@ async def takeover_of_the_second_step(trial, step):
     ],
 )
 def test_a_mistake_is_named(cluster, reference, mistake, fault, times, words, monkeypatch):
-    monkeypatch.setattr("cluster._entrances.testing.stale_cache.faults.EVENT_SECONDS", 120)
+    monkeypatch.setattr("capstan.testing.stale_cache.faults.EVENT_SECONDS", 120)
     with pytest.raises(Violated, match=words):
         play(cluster, small(mistake), after_watches(fault), replace(QUICK, **times), reference)
 

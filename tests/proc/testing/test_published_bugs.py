@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from cluster._entrances.testing.stale_cache.check import check_operator
-from cluster._entrances.testing.stale_cache.trial import Options
-from cluster._world.proc.netns import support as private
-from cluster._world.proc.sandbox import support as containers
-from cluster.testing.cluster import Cluster
+from capstan.testing.fixture import Cluster
+from capstan.testing.stale_cache.check import check_operator
+from capstan.testing.stale_cache.trial import Options
+from cluster.proc.netns import support as private
+from cluster.proc.sandbox import support as containers
 from tests.proc.harness import Shell
 from tests.subnets import free_subnet
 

@@ -12,11 +12,11 @@ from pathlib import Path
 
 import pytest
 
-from cluster._world.container_rules import VolumeFault
-from cluster._world.power import PowerCut
-from cluster._world.proc.sandbox.served import fetch_tree
-from cluster._world.proc.volumes.mounted import MountedVolume
-from cluster._world.proc.volumes.servers import VolumeServers, unavailable
+from cluster.faults.container_rules import VolumeFault
+from cluster.faults.power import PowerCut
+from cluster.proc.sandbox.served import fetch_tree
+from cluster.proc.volumes.mounted import MountedVolume
+from cluster.proc.volumes.servers import VolumeServers, unavailable
 from tests.proc.harness import PATIENCE
 
 POD = "default/db-0"

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from cluster._experiments.execution import run_directory
-from cluster._experiments.history.crash_states import AFTER_READS, sweeps_in
-from cluster._world.proc.volumes.servers import unavailable
+from capstan.execution.recording import run_directory
+from capstan.history.crash_states import AFTER_READS, sweeps_in
+from cluster.proc.volumes.servers import unavailable
 from tests.proc.harness import Shell
 
 pytestmark = pytest.mark.proc

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._world.proc.volumes.servers import unavailable
+from cluster.proc.volumes.servers import unavailable
 from tests.proc import harness
 
 pytestmark = [pytest.mark.proc, pytest.mark.soak, pytest.mark.timeout(1860), pytest.mark.usefixtures("own_network")]

@@ -2,8 +2,8 @@
 
 import pytest
 
-from cluster._world.proc.sandbox import support
-from cluster._world.proc.volumes.servers import unavailable
+from cluster.proc.sandbox import support
+from cluster.proc.volumes.servers import unavailable
 from tests import debian_images
 from tests.proc.harness import Shell, until
 from tests.proc.test_upgrade import WITH_FEDERATIONS, beside_today

@@ -12,8 +12,8 @@ from random import Random
 
 import pytest
 
-from cluster._world.container_rules import CrashPoint
-from cluster._world.proc.sandbox.served import fetch_tree
+from cluster.faults.container_rules import CrashPoint
+from cluster.proc.sandbox.served import fetch_tree
 from tests.proc.volumes.disks import Disk, save, sync
 
 pytestmark = pytest.mark.proc

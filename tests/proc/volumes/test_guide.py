@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._world.proc.volumes.servers import unavailable
+from cluster.proc.volumes.servers import unavailable
 from tests.proc.harness import Shell
 from tests.proc.real_software import load_images
 

@@ -5,10 +5,10 @@ import shutil
 import pytest
 import yaml
 
-from cluster._experiments.hunt.realizing import faults_of, plan_of
-from cluster._experiments.scenario import files
-from cluster._experiments.scenario.images import required_images
-from cluster._world.proc.volumes.servers import unavailable
+from capstan.hunt.realizing import faults_of, plan_of
+from capstan.scenario import files
+from capstan.scenario.images import required_images
+from cluster.proc.volumes.servers import unavailable
 from tests import debian_images
 from tests.proc.harness import Shell
 

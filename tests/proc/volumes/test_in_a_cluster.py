@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster._world.proc.volumes.servers import unavailable
+from cluster.proc.volumes.servers import unavailable
 from tests.proc.harness import running, until
 
 pytestmark = pytest.mark.proc

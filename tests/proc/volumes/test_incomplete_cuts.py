@@ -12,12 +12,12 @@ from random import Random
 
 import pytest
 
-from cluster._experiments.checkers.volume_losses import describe_losses
-from cluster._world.power import FileLoss, VolumeLoss
-from cluster._world.proc import syscalls
-from cluster._world.proc.sandbox import kernel
-from cluster._world.proc.volumes import memory, server, servers
-from cluster._world.proc.volumes.durability import Durability
+from capstan.checkers.volume_losses import describe_losses
+from cluster.faults.power import FileLoss, VolumeLoss
+from cluster.proc import syscalls
+from cluster.proc.sandbox import kernel
+from cluster.proc.volumes import memory, server, servers
+from cluster.proc.volumes.durability import Durability
 from tests.proc.volumes.disks import Disk, contents, save, sync
 from tests.proc.volumes.test_no_false_loss import change, is_allowed, survey
 

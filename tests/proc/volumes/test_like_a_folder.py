@@ -11,7 +11,7 @@ from threading import Event
 
 import pytest
 
-from cluster._world.proc.syscalls import fallocate, rename
+from cluster.proc.syscalls import fallocate, rename
 from tests.proc.volumes.disks import Disk, contents
 
 pytestmark = pytest.mark.proc

@@ -6,11 +6,11 @@ from random import Random
 
 import pytest
 
-from cluster._experiments.execution.crash_states.choices import random_state, usual_states
-from cluster._experiments.execution.crash_states.digests import Digests
-from cluster._experiments.execution.crash_states.disk import Disk as RecordedDisk
-from cluster._experiments.execution.crash_states.folder import StateFolder
-from cluster._world.proc.volumes.record import Record
+from capstan.crash_states.choices import random_state, usual_states
+from capstan.crash_states.digests import Digests
+from capstan.crash_states.disk import Disk as RecordedDisk
+from capstan.crash_states.folder import StateFolder
+from cluster.proc.volumes.record import Record
 from tests.proc.volumes.disks import POD, Disk, contents, sync
 
 pytestmark = pytest.mark.proc

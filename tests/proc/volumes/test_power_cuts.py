@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from cluster._world.power import FileLoss
+from cluster.faults.power import FileLoss
 from tests.proc.volumes.disks import Disk, contents, save, sync
 
 pytestmark = pytest.mark.proc

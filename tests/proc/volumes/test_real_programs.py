@@ -6,10 +6,10 @@ from itertools import pairwise
 
 import pytest
 
-from cluster._experiments.checkers.crashes import crashes_in
-from cluster._experiments.execution import run_directory
-from cluster._experiments.scenario import files
-from cluster._world.proc.volumes.servers import unavailable
+from capstan.checkers.crashes import crashes_in
+from capstan.execution.recording import run_directory
+from capstan.scenario import files
+from cluster.proc.volumes.servers import unavailable
 from tests.proc.real_software import run_real
 
 pytestmark = pytest.mark.proc

@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 
-from cluster._world.proc.volumes import server, space
+from cluster.proc.volumes import server, space
 from tests.proc.volumes.disks import Disk
 from tests.proc.volumes.test_like_a_folder import Program
 

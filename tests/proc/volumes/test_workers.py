@@ -8,7 +8,7 @@ from contextlib import ExitStack
 import pytest
 
 import capstan
-from cluster._world.proc.volumes.servers import unavailable
+from cluster.proc.volumes.servers import unavailable
 from tests.proc.harness import PATIENCE, running, until
 
 pytestmark = pytest.mark.proc

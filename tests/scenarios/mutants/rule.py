@@ -7,9 +7,9 @@ know about their application, without the checkers' own idea of an application o
 
 import math
 
-from cluster._experiments.report.summary import summary
-from cluster._kubernetes.api.views import pod_ready
-from tests.cluster.experiments.report.test_brief import checked_brief
+from capstan.report.summary import summary
+from cluster.api.views import pod_ready
+from tests.capstan.report.test_brief import checked_brief
 from tests.scenarios.mutants.experiments import OWN_PODS
 
 OF_ANSWERS = {"availability", "latency", "linearizable", "lost-writes", "set", "replicas-agree"}

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
-from cluster._world.sim.disk import SimDisk
+from cluster.sim.disk import SimDisk
 from store.member import Member
 from store.mvcc.lessor import Lessor
 from store.mvcc.rows import PUT

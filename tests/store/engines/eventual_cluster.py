@@ -10,11 +10,11 @@ from functools import partial
 from random import Random
 from typing import Any
 
-from cluster._base.errors import StatusError
-from cluster._world.faults import Delay, Duplicate, Loss, Partition, Reorder, Rule
-from cluster._world.interface import Spec, eventually
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.faults.rules import Delay, Duplicate, Loss, Partition, Reorder, Rule
+from cluster.sim import SimWorld
+from cluster.world.interface import Spec, eventually
 from store.client.client import KeyValue, LostWrite, StoreClient
 
 TARGET = "store.engines.eventual.member:run"

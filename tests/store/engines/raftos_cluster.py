@@ -9,18 +9,18 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Any
 
-from cluster._base.errors import StatusError
-from cluster._experiments.checkers.linearizability import check as linearizability
-from cluster._experiments.history.record import Kind, Operation, Recorder
-from cluster._world.faults import Bandwidth, Delay, Duplicate, Loss, Partition, Reorder
-from cluster._world.host import Host
-from cluster._world.interface import eventually
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
+from capstan.checkers.linearizability import check as linearizability
+from capstan.history.record import Kind, Operation, Recorder
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.faults.rules import Bandwidth, Delay, Duplicate, Loss, Partition, Reorder
+from cluster.sim import SimWorld
+from cluster.world.host import Host
+from cluster.world.interface import eventually
 from store.client.client import MemberStatus, StoreClient
 from store.engines.raftos.config import Config
 from store.engines.raftos.member import RaftosMember
-from tests.cluster.experiments.checkers.invariants import find_duplicate_leaders
+from tests.capstan.checkers.invariants import find_duplicate_leaders
 
 Members = dict[str, RaftosMember]
 Story = Callable[[SimWorld, Members, StoreClient], Awaitable[None]]

@@ -8,8 +8,8 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from cluster._world.sim import SimWorld
-from cluster._world.sim.disk import DiskState
+from cluster.sim import SimWorld
+from cluster.sim.disk import DiskState
 from store.engines.raftos.config import Config
 from store.engines.raftos.loader import FOLDER
 from store.engines.raftos.member import PORT, RaftosMember

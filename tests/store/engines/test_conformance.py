@@ -16,17 +16,17 @@ from typing import Any, Protocol, cast
 import pytest
 from _pytest.mark.structures import ParameterSet
 
-from cluster._base.config import ENGINES as NAMES
-from cluster._base.config import PROFILES, ClusterSpec
-from cluster._base.errors import StatusError
-from cluster._experiments.execution.cap.clients import CapSetup
-from cluster._experiments.execution.cap.experiment import run_cap
-from cluster._kubernetes.topology import store_spec
-from cluster._world.faults import Partition
-from cluster._world.host import Host
-from cluster._world.interface import Spec, eventually
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
+from capstan.cap.clients import CapSetup
+from capstan.cap.experiment import run_cap
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.config.spec import ENGINES as NAMES
+from cluster.config.spec import PROFILES, ClusterSpec
+from cluster.faults.rules import Partition
+from cluster.sim import SimWorld
+from cluster.topology import store_spec
+from cluster.world.host import Host
+from cluster.world.interface import Spec, eventually
 from store.client.client import (
     Compare,
     Delete,

@@ -5,7 +5,7 @@ from hpack import Encoder
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster._base.http2 import ProtocolError, header_block
+from cluster.base.http2 import ProtocolError, header_block
 from store.engines.etcd.http2 import (
     DATA,
     GOAWAY,

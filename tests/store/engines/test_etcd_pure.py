@@ -6,10 +6,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster._base.config import ClusterSpec, Etcd
-from cluster._base.errors import StatusError, UsageError
-from cluster._kubernetes.topology import members, placements
-from cluster._world.sim import SimWorld
+from cluster.base.errors import StatusError, UsageError
+from cluster.config.spec import ClusterSpec, Etcd
+from cluster.sim import SimWorld
+from cluster.topology import members, placements
 from store.engines import engine
 from store.engines.etcd import messages, protobuf
 from store.engines.etcd.endpoints import endpoints

@@ -4,8 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._world.sim import SimWorld
+from cluster.base.errors import StatusError
+from cluster.sim import SimWorld
 from store.engines.etcd.errors import UNAVAILABLE, RpcError
 from store.engines.etcd.router import EtcdRouter
 

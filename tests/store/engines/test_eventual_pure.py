@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cluster._base.errors import StatusError
-from cluster._world.wire import pack, unpack
+from cluster.base.errors import StatusError
+from cluster.bus.wire import pack, unpack
 from store.engines.eventual import rows
 from store.engines.eventual.clock import HybridClock
 from store.engines.eventual.merkle import SMALL, Difference, MerkleTree

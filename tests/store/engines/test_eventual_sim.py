@@ -5,10 +5,10 @@ from collections.abc import Awaitable, Callable
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._world.faults import Duplicate, Partition
-from cluster._world.interface import eventually
-from cluster._world.sim import SimWorld
+from cluster.base.errors import StatusError
+from cluster.faults.rules import Duplicate, Partition
+from cluster.sim import SimWorld
+from cluster.world.interface import eventually
 from store.client.client import Compare, Put, StoreClient
 from store.server.fatal_errors import DiskFailedError
 from store.wal.format import WalError

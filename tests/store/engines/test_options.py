@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.config import ALL_STORE_FLAGS, ENGINES, ETCD_OPTIONS, RAFTOS_REPAIRS, REPAIRED_RAFTOS
-from cluster._base.errors import UsageError
-from cluster._experiments.checkers.registry import CHECKS
-from cluster._experiments.scenario import files
-from cluster._experiments.scenario.sections import STORE_OPTIONS
-from cluster._experiments.scenario.upstream import camel_case
-from store._raftos.config import Config as RaftosConfig
+from capstan.checkers.registry import CHECKS
+from capstan.scenario import files
+from capstan.scenario.cluster_options.upstream import camel_case
+from capstan.scenario.sections import STORE_OPTIONS
+from cluster.base.errors import UsageError
+from cluster.config.spec import ALL_STORE_FLAGS, ENGINES, ETCD_OPTIONS, RAFTOS_REPAIRS, REPAIRED_RAFTOS
 from store.config import Config
+from store.engines.raftos_repaired.config import Config as RaftosConfig
 
 READ_BY = {
     "raft": {field.name for field in fields(Config)},

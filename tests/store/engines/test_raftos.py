@@ -6,10 +6,10 @@ from statistics import median
 
 import pytest
 
-from cluster._base.errors import StatusError
-from cluster._world.faults import Delay, Duplicate, Partition, Reorder
-from cluster._world.rpc import Rpc
-from cluster._world.sim import SimWorld
+from cluster.base.errors import StatusError
+from cluster.bus.rpc import Rpc
+from cluster.faults.rules import Delay, Duplicate, Partition, Reorder
+from cluster.sim import SimWorld
 from store.client.client import Compare, Delete, DeleteResult, Put, Range, StoreClient, prefix_end
 from store.client.requests import put_request
 from store.engines.raftos.member import RaftosMember

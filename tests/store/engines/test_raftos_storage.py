@@ -7,7 +7,7 @@ from typing import Any
 import msgpack
 import pytest
 
-from cluster._world.sim import SimWorld
+from cluster.sim import SimWorld
 from store.engines.raftos.config import Config
 from store.engines.raftos.files import Files
 from store.engines.raftos.loader import FOLDER

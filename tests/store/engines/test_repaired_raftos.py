@@ -7,22 +7,22 @@ from pathlib import Path
 
 import pytest
 
-from cluster._base.config import PROFILES, RAFTOS_REPAIRS, REPAIRED_RAFTOS
-from cluster._base.errors import UsageError
-from cluster._experiments.checkers.registry import CHECKS, evaluate
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.scenario.components import with_components
-from cluster._experiments.scenario.reader import read
-from cluster._experiments.why.explainer import Explainer
-from cluster._experiments.why.loading import evidence_of_run
-from cluster._world.faults import Partition
-from cluster._world.interface import Spec, eventually
-from cluster._world.sim import SimWorld
-from store._raftos import member, repairs
-from store._raftos.node import RaftosNode
+from capstan.checkers.registry import CHECKS, evaluate
+from capstan.execution.runner import simulate
+from capstan.scenario.cluster_options.components import with_components
+from capstan.scenario.reader import read
+from capstan.why.explainer import Explainer
+from capstan.why.loading import evidence_of_run
+from cluster.base.errors import UsageError
+from cluster.config.spec import PROFILES, RAFTOS_REPAIRS, REPAIRED_RAFTOS
+from cluster.faults.rules import Partition
+from cluster.sim import SimWorld
+from cluster.world.interface import Spec, eventually
 from store.client.client import prefix_end
 from store.engines import ENGINES
 from store.engines.raftos import member as published
+from store.engines.raftos_repaired import member, repairs
+from store.engines.raftos_repaired.node import RaftosNode
 from store.raft.messages import HardState
 from store.server.storage import RecoveredState
 from tests.store.engines.raftos_cluster import leader, names, seat, statuses

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Any
 
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 from store.mvcc.space import Dump, Space
 from tests.store.mvcc.twin import Refused, Twin
 

@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 from store.mvcc.lessor import MOST, RETRY, Lessor
 from store.mvcc.space import Space
 from store.mvcc.values import Delete, Put

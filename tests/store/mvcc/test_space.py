@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cluster._base.errors import InvariantViolation, StatusError
+from cluster.base.errors import InvariantViolation, StatusError
 from store.mvcc.space import Dump, Space
 from store.mvcc.values import UNBOUNDED, Delete, KeyValue, Op, Put, PutResult, Range, RangeResult, prefix_end
 from tests.examples import examples

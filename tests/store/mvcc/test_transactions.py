@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cluster._base.errors import StatusError
+from cluster.base.errors import StatusError
 from store.mvcc import rows
 from store.mvcc.space import Space
 from store.mvcc.transactions import check_branches

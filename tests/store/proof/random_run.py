@@ -4,14 +4,14 @@ from collections import Counter
 from dataclasses import dataclass
 from functools import cache
 
-from cluster._experiments.checkers.checker import Verdict
-from cluster._experiments.checkers.registry import evaluate
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.history.run import Run
-from cluster._experiments.hunt.plan import Plan
-from cluster._experiments.hunt.realizing import plan_of, realize
-from cluster._experiments.scenario import files
-from cluster._experiments.scenario.model import Scenario
+from capstan.checkers.checker import Verdict
+from capstan.checkers.registry import evaluate
+from capstan.execution.runner import simulate
+from capstan.history.run import Run
+from capstan.hunt.plan import Plan
+from capstan.hunt.realizing import plan_of, realize
+from capstan.scenario import files
+from capstan.scenario.model import Scenario
 
 
 class Violation(AssertionError):

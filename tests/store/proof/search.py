@@ -5,8 +5,8 @@ from dataclasses import dataclass
 
 import pytest
 
-from cluster._experiments.hunt.plan import Move, Plan
-from cluster._experiments.hunt.realizing import plan_of
+from capstan.hunt.plan import Move, Plan
+from capstan.hunt.realizing import plan_of
 from tests.store.bugs import ALL
 from tests.store.proof.random_run import Violation, run_seed, store_hunt
 

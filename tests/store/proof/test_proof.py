@@ -5,13 +5,13 @@ from itertools import count, islice
 
 import pytest
 
-from cluster._experiments.checkers.registry import evaluate
-from cluster._experiments.execution.runner import simulate
-from cluster._experiments.hunt.realizing import for_seed, plan_of
-from cluster._experiments.hunt.store import CATALOGUE
-from cluster._experiments.scenario import files
-from cluster._experiments.scenario.actions import ACTIONS
-from cluster._experiments.scenario.semantics import walk_steps
+from capstan.checkers.registry import evaluate
+from capstan.execution.runner import simulate
+from capstan.hunt.realizing import for_seed, plan_of
+from capstan.hunt.store import CATALOGUE
+from capstan.scenario import files
+from capstan.scenario.actions import ACTIONS
+from capstan.scenario.semantics import walk_steps
 from tests.store.proof.random_run import run_seed, store_hunt
 from tests.store.proof.search import moves_of
 

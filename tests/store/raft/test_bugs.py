@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 import pytest
 
-from cluster._base.errors import InvariantViolation
+from cluster.base.errors import InvariantViolation
 from tests.store.bugs import mute_duties
 from tests.store.raft import test_disks as disks
 from tests.store.raft import test_lease as lease

@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 import pytest
 
-from cluster._base.errors import InvariantViolation
+from cluster.base.errors import InvariantViolation
 from store.raft.confchange import (
     ChangeRefusedError,
     Configurations,

@@ -2,8 +2,8 @@
 
 import pytest
 
-from cluster._world.decisions.values import Earlier, Silence
-from cluster._world.decisions.words import sentence
+from cluster.journal.decisions.values import Earlier, Silence
+from cluster.journal.decisions.words import sentence
 from store.raft.messages import Append, AppendReply, HardState, PreVote, PreVoteReply, Vote
 from store.raft.node import Stored
 from store.server.trace import term_starts

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster._base.errors import InvariantViolation
+from cluster.base.errors import InvariantViolation
 from store.raft.log import Log
 from store.raft.messages import Configuration, Entry, SnapshotMeta
 

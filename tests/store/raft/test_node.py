@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from cluster._base.errors import InvariantViolation, UsageError
+from cluster.base.errors import InvariantViolation, UsageError
 from store.raft.config import Config
 from store.raft.messages import (
     MESSAGES,

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from cluster._base.errors import InvariantViolation
+from cluster.base.errors import InvariantViolation
 from store.raft import confchange
 from store.raft.config import Config
 from store.raft.messages import (

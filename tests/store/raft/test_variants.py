@@ -4,7 +4,7 @@ from statistics import quantiles
 
 import pytest
 
-from cluster._base.errors import UsageError
+from cluster.base.errors import UsageError
 from store.raft.config import Config
 from store.raft.node import Role
 from tests.store.raft.network import Network

@@ -4,15 +4,15 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
-from cluster._kubernetes.api import meta as m
-from cluster._kubernetes.api.kinds import Kind
-from cluster._kubernetes.apiserver.registry import strategy, subresources
-from cluster._kubernetes.apiserver.registry.strategy import PreparedWrite
-from cluster._kubernetes.apiserver.rotation import Rotation
-from cluster._kubernetes.apiserver.storage.broadcaster import WatchBroadcaster
-from cluster._kubernetes.apiserver.storage.cacher import Cacher
-from cluster._kubernetes.apiserver.storage.objects import ObjectStorage, ObjectWrite, WriteResult
-from cluster._kubernetes.apiserver.storage.watch_cache import WatchCache, WatchCacheEvent
+from cluster.api import meta as m
+from cluster.api.kinds import Kind
+from cluster.apiserver.registry import strategy, subresources
+from cluster.apiserver.registry.strategy import PreparedWrite
+from cluster.apiserver.rotation import Rotation
+from cluster.apiserver.storage.broadcaster import WatchBroadcaster
+from cluster.apiserver.storage.cacher import Cacher
+from cluster.apiserver.storage.objects import ObjectStorage, ObjectWrite, WriteResult
+from cluster.apiserver.storage.watch_cache import WatchCache, WatchCacheEvent
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register
 

@@ -5,27 +5,23 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
-from cluster._kubernetes.api import meta
-from cluster._kubernetes.client.cache import Cache
-from cluster._kubernetes.client.election import Candidate, Elector
-from cluster._kubernetes.client.informer import Informer
-from cluster._kubernetes.controllers import (
-    autoscaling_behavior,
-    daemonset,
-    deployment,
-    endpointslice,
-    garbage,
-    namespace,
-    nodelifecycle_pods,
-    replicaset,
-    rollout,
-    tainteviction,
-)
-from cluster._kubernetes.controllers.controller import Context
-from cluster._kubernetes.controllers.plan_executor import PlanExecutor
-from cluster._kubernetes.controllers.view import View
-from cluster._kubernetes.controllers.zones import Zones
+from cluster.api import meta
+from cluster.client.cache import Cache
+from cluster.client.election import Candidate, Elector
+from cluster.client.informer import Informer
+from cluster.controllers import garbage, namespace, replicaset
+from cluster.controllers.autoscaling import behavior as autoscaling_behavior
+from cluster.controllers.controller import Context
+from cluster.controllers.daemonset import controller as daemonset
+from cluster.controllers.deployment import controller as deployment
+from cluster.controllers.deployment import rollout
+from cluster.controllers.endpoint import endpointslice
+from cluster.controllers.nodelifecycle import pods as nodelifecycle_pods
+from cluster.controllers.nodelifecycle import tainteviction
+from cluster.controllers.nodelifecycle.zones import Zones
 from cluster.controllers.plan import Delete, Plan, Purge, Verify
+from cluster.controllers.plan_executor import PlanExecutor
+from cluster.controllers.view import View
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register
 
@@ -136,7 +132,7 @@ def namespace_let_go(patch: Patch) -> None:
 
 def _replace_in_manager(patch: Patch, module: Any, reconcile: Any) -> None:
     """Replace the function in the table of the manager too."""
-    from cluster._kubernetes.controllers import manager
+    from cluster.controllers import manager
 
     rows = tuple(
         replace(row, reconcile=reconcile) if row.name == module.CONTROLLER.name else row for row in manager.CONTROLLERS
@@ -170,7 +166,7 @@ def takes_over_at_once(patch: Patch) -> None:
 
 
 def _without_takeover_guard(patch: Patch) -> None:
-    from cluster._kubernetes.controllers.manager import Runner
+    from cluster.controllers.manager import Runner
 
     patch.setattr(Runner, "take_over", Runner.lead)
 
@@ -351,7 +347,7 @@ def no_renew_deadline(patch: Patch) -> None:
 @planted(
     "woken-not-fenced",
     "a leader that was paused checks its lease before it writes",
-    "cluster/_kubernetes/client/election.py, rule 4 (Kleppmann: How to do distributed locking)",
+    "cluster/client/election.py, rule 4 (Kleppmann: How to do distributed locking)",
     scenario="leaders",
     check="one-holder-per-lease",
 )

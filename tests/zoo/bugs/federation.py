@@ -4,9 +4,9 @@ import math
 from dataclasses import replace
 from typing import Any
 
-from cluster._kubernetes.api import meta
-from cluster._kubernetes.controllers.federation import cluster_lease, cluster_status, eviction, execution, scheduling
+from cluster.api import meta
 from cluster.controllers.plan import Plan
+from cluster.federation.controllers import cluster_lease, cluster_status, eviction, execution, scheduling
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register
 

@@ -3,8 +3,10 @@
 from random import Random
 from typing import Any
 
-from cluster._kubernetes.api import meta
-from cluster._kubernetes.controllers import cronjob, job, job_tracking, ttlafterfinished
+from cluster.api import meta
+from cluster.controllers.job import controller as job
+from cluster.controllers.job import cronjob, ttlafterfinished
+from cluster.controllers.job import tracking as job_tracking
 from cluster.controllers.plan import PlanBuilder, Update
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register

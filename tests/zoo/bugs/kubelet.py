@@ -3,10 +3,10 @@
 from copy import copy
 from typing import Any
 
-from nodes._kubelet import podworker
-from nodes._kubelet.pods import PodManager
-from nodes._kubelet.status_manager import StatusManager
-from nodes._network.ipam import Pool
+from nodes.kubelet import podworker
+from nodes.kubelet.pods import PodManager
+from nodes.kubelet.status_manager import StatusManager
+from nodes.network.ipam import Pool
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register, switch_off
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from typing import Any
 
-from cluster._kubernetes.client.cache import Cache
+from cluster.client.cache import Cache
 from nodes.proxy import table
 from nodes.proxy.table import Changes, ServiceTable
 from tests.store.raft.bugs import Patch

@@ -2,12 +2,13 @@
 
 from typing import Any
 
-from cluster._kubernetes.api import meta
-from cluster._kubernetes.controllers import replicaset, statefulset
-from cluster._kubernetes.controllers.controller import Context
-from cluster._kubernetes.controllers.controller_ref import ClaimResult
-from cluster._kubernetes.controllers.view import View
+from cluster.api import meta
+from cluster.controllers import replicaset
+from cluster.controllers.controller import Context
+from cluster.controllers.controller_ref import ClaimResult
 from cluster.controllers.plan import Delete, PlanBuilder
+from cluster.controllers.statefulset import controller as statefulset
+from cluster.controllers.view import View
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register
 

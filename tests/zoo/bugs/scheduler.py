@@ -2,11 +2,11 @@
 
 from typing import Any
 
-from cluster._kubernetes.api import meta, views
-from cluster._kubernetes.scheduler import filters
-from cluster._kubernetes.scheduler.component import LeaderSession
-from cluster._kubernetes.scheduler.infos import NodeInfo, PodInfo
-from cluster._kubernetes.scheduler.snapshot import Snapshot
+from cluster.api import meta, views
+from cluster.scheduler import filters
+from cluster.scheduler.component import LeaderSession
+from cluster.scheduler.infos import NodeInfo, PodInfo
+from cluster.scheduler.snapshot import Snapshot
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register
 

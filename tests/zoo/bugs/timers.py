@@ -5,11 +5,12 @@ from dataclasses import replace
 from functools import cache
 from typing import Any
 
-from cluster._kubernetes.api import meta, views
-from cluster._kubernetes.client.election import Elector
-from cluster._kubernetes.controllers import nodelifecycle, tainteviction
-from cluster._kubernetes.controllers.controller import Context, Controller
-from cluster._kubernetes.controllers.manager import Runner
+from cluster.api import meta, views
+from cluster.client.election import Elector
+from cluster.controllers.controller import Context, Controller
+from cluster.controllers.manager import Runner
+from cluster.controllers.nodelifecycle import controller as nodelifecycle
+from cluster.controllers.nodelifecycle import tainteviction
 from cluster.controllers.plan import Object, PlanBuilder
 from store.raft import election
 from tests.store.raft.bugs import Patch

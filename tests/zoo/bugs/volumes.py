@@ -3,11 +3,8 @@
 from dataclasses import replace
 from typing import Any
 
-from cluster._kubernetes.controllers import attachdetach, persistentvolume
-from cluster._kubernetes.controllers import persistentvolume_ephemeral as ephemeral
-from cluster._kubernetes.controllers import persistentvolume_protection as protection
-from cluster._kubernetes.controllers import persistentvolume_provisioner as provisioner
-from nodes._kubelet.node_disks import NodeDisks
+from cluster.controllers.volume import attachdetach, ephemeral, persistentvolume, protection, provisioner
+from nodes.kubelet.storage.node_disks import NodeDisks
 from tests.store.raft.bugs import Patch
 from tests.zoo.bug import Bug, register
 

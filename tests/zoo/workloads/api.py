@@ -9,10 +9,10 @@ from functools import partial
 from random import Random
 from typing import Any
 
-from cluster._base.errors import StatusError
-from cluster._kubernetes.api.meta import key_of, revision_of
-from cluster._kubernetes.client.client import Client
-from cluster._kubernetes.client.informer import Informer
+from cluster.api.meta import key_of, revision_of
+from cluster.base.errors import StatusError
+from cluster.client.client import Client
+from cluster.client.informer import Informer
 from tests.zoo.objects import Object, config_map, pod, without_revision, workload
 from tests.zoo.simulated_cluster import SimulatedCluster, attempt, observer_only
 

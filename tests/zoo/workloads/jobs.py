@@ -4,8 +4,8 @@ import asyncio
 from random import Random
 from typing import Any
 
-from cluster._kubernetes.api.meta import labels_of, name_of, uid_of
-from cluster._kubernetes.client.client import Client
+from cluster.api.meta import labels_of, name_of, uid_of
+from cluster.client.client import Client
 from tests.zoo.objects import Object, pod
 from tests.zoo.simulated_cluster import SimulatedCluster, attempt
 from tests.zoo.workloads.api import run_clients

@@ -5,8 +5,8 @@ from functools import partial
 from random import Random
 from typing import Any
 
-from cluster._kubernetes.api.meta import name_of, owner_reference, uid_of
-from cluster._kubernetes.client.client import Client
+from cluster.api.meta import name_of, owner_reference, uid_of
+from cluster.client.client import Client
 from tests.zoo.objects import Object, config_map, pod, priority_class, workload
 from tests.zoo.simulated_cluster import SimulatedCluster, attempt
 from tests.zoo.workloads.api import run_clients

@@ -4,9 +4,9 @@ import asyncio
 from random import Random
 from typing import Any
 
-from cluster._kubernetes.api.meta import name_of, uid_of
-from cluster._kubernetes.client.client import Client
-from nodes._runtime.simulated_load import ANNOTATION
+from cluster.api.meta import name_of, uid_of
+from cluster.client.client import Client
+from nodes.runtime.simulated.load import ANNOTATION
 from tests.zoo.objects import autoscaler, pod, service, workload
 from tests.zoo.simulated_cluster import SimulatedCluster, attempt
 from tests.zoo.workloads.api import run_clients

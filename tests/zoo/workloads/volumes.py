@@ -4,9 +4,9 @@ import asyncio
 from random import Random
 from typing import Any
 
-from cluster._kubernetes.api.views import pod_ready
-from cluster._kubernetes.client.client import Client
-from cluster._world.faults import Delay, KillAfter
+from cluster.api.views import pod_ready
+from cluster.client.client import Client
+from cluster.faults.rules import Delay, KillAfter
 from tests.zoo.faults import MANAGERS
 from tests.zoo.objects import Object, pod
 from tests.zoo.simulated_cluster import SimulatedCluster, attempt

@@ -7,13 +7,13 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cluster._base.documents import reader
-from cluster._base.errors import UsageError
-from cluster._entrances.cli import output
-from cluster._entrances.cli.main import main
-from cluster._experiments.scenario import files
-from cluster._kubernetes.apiserver.rest.serialization.bodies import decode_body
-from cluster._library.objects import manifests
+from capstan.cli import output
+from capstan.cli.main import main
+from capstan.manifests import manifests
+from capstan.scenario import files
+from cluster.apiserver.rest.serialization.bodies import decode_body
+from cluster.base.documents import reader
+from cluster.base.errors import UsageError
 from tests.cluster.base.documents.cases import VALUES, manifest
 from tests.examples import examples
 

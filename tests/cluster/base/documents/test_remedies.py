@@ -2,12 +2,12 @@
 
 import pytest
 
-from cluster._base.documents import reader, remedies
-from cluster._base.errors import StatusError, UsageError
-from cluster._entrances.cli.kubectl import objects
-from cluster._kubernetes.apiserver.rest.serialization.bodies import decode_body
-from cluster._library.objects import manifests
-from cluster._survive.sources.manifest_files import read_named
+from capstan.cli.kubectl import objects
+from capstan.manifests import manifests
+from capstan.survival.sources.manifest_files import read_named
+from cluster.apiserver.rest.serialization.bodies import decode_body
+from cluster.base.documents import reader, remedies
+from cluster.base.errors import StatusError, UsageError
 
 POD = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: a, image: a, env: [%s]}]}\n"
 

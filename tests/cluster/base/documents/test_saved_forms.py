@@ -8,19 +8,19 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from cluster._base.config import Etcd
-from cluster._base.documents import encoding
-from cluster._base.errors import UsageError
-from cluster._containers.images import dockerfile
-from cluster._course.labs.definition import read_mapping
-from cluster._course.labs.handins.roster import parse_roster
-from cluster._entrances.cli import lab_grade
-from cluster._experiments.history import formats
-from cluster._experiments.scenario import files
-from cluster._kubernetes.apiserver.rest.serialization.bodies import decode_body
-from cluster._library.objects import manifests
-from cluster._library.spec import audit_policy
-from cluster._survive.sources import chart_values, manifest_files, packages
+from capstan.cli.course import lab_grade
+from capstan.course.labs.definition import read_mapping
+from capstan.course.labs.handins.roster import parse_roster
+from capstan.history import formats
+from capstan.lifecycle.options import audit_policy
+from capstan.manifests import manifests
+from capstan.scenario import files
+from capstan.survival.sources import chart_values, manifest_files, packages
+from cluster.apiserver.rest.serialization.bodies import decode_body
+from cluster.base.documents import encoding
+from cluster.base.errors import UsageError
+from cluster.config.spec import Etcd
+from nodes.images import dockerfile
 from store.engines.etcd.transport import password_of
 from tests.cluster.base.documents.cases import SAVED
 

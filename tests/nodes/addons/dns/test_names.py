@@ -6,9 +6,9 @@ import pytest
 from dns import flags
 from dns.message import from_wire, make_query
 
-from nodes._addons.dns.records import RecordTable
-from nodes._addons.dns.responder import Responder
-from nodes._kubelet.pod_dns import resolver_environment
+from nodes.addons.dns.records import RecordTable
+from nodes.addons.dns.responder import Responder
+from nodes.kubelet.pod_dns import resolver_environment
 
 SVC = "shop.svc.cluster.local."
 PORTS = [{"name": "http", "port": 80, "protocol": "TCP"}]

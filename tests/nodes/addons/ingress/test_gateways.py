@@ -5,9 +5,9 @@ from datetime import UTC, datetime
 
 import pytest
 
-from cluster._kubernetes.pki.ca import create_ca
-from nodes._addons.ingress.entrances import service_writes
-from nodes._addons.ingress.routes import Request
+from cluster.pki.ca import create_ca
+from nodes.addons.ingress.entrances import service_writes
+from nodes.addons.ingress.routes import Request
 from tests.nodes.addons.ingress.test_routes import made, reached, routes_of
 
 HTTP = "{name: http, protocol: HTTP, port: 80}"

@@ -2,8 +2,8 @@
 
 import pytest
 
-from cluster._experiments.execution.workloads.http_backends import service_behind
-from nodes._addons.ingress.routes import Request
+from capstan.workloads.http_backends import service_behind
+from nodes.addons.ingress.routes import Request
 from tests.nodes.addons.ingress.test_routes import ingress, made, reached, routes_of
 
 OWN = "ImplementationSpecific"

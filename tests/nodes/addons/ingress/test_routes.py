@@ -6,11 +6,11 @@ from random import Random
 import pytest
 import yaml
 
-from cluster._base.config import ClusterSpec
-from cluster._kubernetes.addons import ingress as addon
-from nodes._addons.ingress.ingresses import ANNOTATION
-from nodes._addons.ingress.routes import Request
-from nodes._addons.ingress.table import IngressTable
+from cluster.addons import ingress as addon
+from cluster.config.spec import ClusterSpec
+from nodes.addons.ingress.ingresses import ANNOTATION
+from nodes.addons.ingress.routes import Request
+from nodes.addons.ingress.table import IngressTable
 from tests.scenarios.clusters import manifest
 
 BASE = [*addon.objects(ClusterSpec()), *manifest("blue-and-green")]

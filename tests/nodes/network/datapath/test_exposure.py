@@ -5,9 +5,9 @@ from dataclasses import replace
 
 import pytest
 
-from cluster._world.proc.network.blocked_ports import BlockedPort
-from nodes._network.datapath import exposure as module
-from nodes._network.datapath.exposure import Claim, Exposure
+from cluster.proc.network.blocked_ports import BlockedPort
+from nodes.network.datapath import exposure as module
+from nodes.network.datapath.exposure import Claim, Exposure
 from nodes.proxy.table import ServiceAddress
 
 

@@ -5,10 +5,10 @@ from random import Random
 
 import pytest
 
-from cluster._world.proc.network.link import TIMEOUT
-from cluster._world.sim.world import SimWorld
-from nodes._network.datapath.first_queries import STARTS_WITHIN, FirstQueries
-from nodes._network.datapath.routing import End, Router
+from cluster.proc.network.link import TIMEOUT
+from cluster.sim.world import SimWorld
+from nodes.network.datapath.first_queries import STARTS_WITHIN, FirstQueries
+from nodes.network.datapath.routing import End, Router
 from nodes.proxy.table import Endpoint, ForwardingRule, ServiceAddress
 
 DNS = ServiceAddress("127.7.240.10", 53, "UDP")

@@ -6,13 +6,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster._world import faults as f
-from cluster._world.proc.host import ProcLinks
-from cluster._world.proc.network import seccomp
-from cluster._world.proc.transport.network_state import NetworkState
-from nodes._network.datapath.component import DataPath
-from nodes._network.datapath.routing import End, Router
-from nodes._network.datapath.trace import trace
+from cluster.bus.zeromq.network_state import NetworkState
+from cluster.faults import rules as f
+from cluster.proc.host import ProcLinks
+from cluster.proc.network import seccomp
+from nodes.network.datapath.component import DataPath
+from nodes.network.datapath.routing import End, Router
+from nodes.network.datapath.trace import trace
 from nodes.proxy.table import Endpoint, ForwardingRule, ServiceAddress
 from tests.nodes.network.datapath.test_shaping import network
 

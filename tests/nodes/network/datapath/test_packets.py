@@ -6,8 +6,8 @@ from random import Random
 
 import pytest
 
-from nodes._network.datapath.private import packets
-from nodes._network.datapath.private.packets import Packet
+from nodes.network.datapath.private import packets
+from nodes.network.datapath.private.packets import Packet
 
 TCP, UDP, ICMP = socket.IPPROTO_TCP, socket.IPPROTO_UDP, socket.IPPROTO_ICMP
 

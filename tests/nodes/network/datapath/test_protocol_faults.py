@@ -8,15 +8,15 @@ from types import SimpleNamespace
 import pytest
 from dns import message, rcode
 
-from cluster._base.addresses import service_cidr
-from cluster._world.container_rules import any_rule_from_data
-from cluster._world.faults import to_data
-from cluster._world.protocol_rules import DnsFault, HttpFault
-from cluster._world.ruleset import RuleSet
-from nodes._network.datapath.dns_faults import wrong_answer
-from nodes._network.datapath.http_faults import Aborted, filters, rules_on
-from nodes._network.datapath.routing import End, Route, Router
-from nodes._network.datapath.shaping import TrafficFaults
+from cluster.config.addresses import service_cidr
+from cluster.faults.container_rules import any_rule_from_data
+from cluster.faults.protocol_rules import DnsFault, HttpFault
+from cluster.faults.rules import to_data
+from cluster.faults.ruleset import RuleSet
+from nodes.network.datapath.dns_faults import wrong_answer
+from nodes.network.datapath.http_faults import Aborted, filters, rules_on
+from nodes.network.datapath.routing import End, Route, Router
+from nodes.network.datapath.shaping import TrafficFaults
 from nodes.proxy.table import ServiceAddress
 
 CLIENT, SERVER = End("127.9.16.2", "worker-0", "ns/a"), End("127.9.17.2", "worker-1", "ns/b")

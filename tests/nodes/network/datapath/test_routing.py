@@ -4,12 +4,12 @@ from random import Random
 
 import pytest
 
-from cluster._world.container_rules import PauseContainer
-from cluster._world.faults import Loss, Partition
-from cluster._world.protocol_rules import HttpFault
-from nodes._network.datapath.proxy_choice import ProxyChoice
-from nodes._network.datapath.routing import End, LoadBalancer, Route, Router
-from nodes._network.datapath.trace import trace
+from cluster.faults.container_rules import PauseContainer
+from cluster.faults.protocol_rules import HttpFault
+from cluster.faults.rules import Loss, Partition
+from nodes.network.datapath.proxy_choice import ProxyChoice
+from nodes.network.datapath.routing import End, LoadBalancer, Route, Router
+from nodes.network.datapath.trace import trace
 from nodes.proxy.table import SCHEDULER, ForwardingRule, ServiceAddress, ServiceTable
 from tests.nodes.network.datapath.test_shaping import network
 from tests.nodes.proxy.objects import endpoint, service, slice_of

@@ -6,10 +6,10 @@ from random import Random
 
 import pytest
 
-from cluster._world import faults as f
-from cluster._world.ruleset import RuleSet
-from nodes._network.datapath.routing import End
-from nodes._network.datapath.shaping import FORTH, INITIAL_WINDOW, SEGMENT, Flow, Stream, TrafficFaults
+from cluster.faults import rules as f
+from cluster.faults.ruleset import RuleSet
+from nodes.network.datapath.routing import End
+from nodes.network.datapath.shaping import FORTH, INITIAL_WINDOW, SEGMENT, Flow, Stream, TrafficFaults
 
 A, B, C = End("a", "worker-0", "ns/a"), End("b", "worker-0", "ns/b"), End("c", "worker-1", "ns/c")
 OUTSIDE, API = End("o", f.OUTSIDE), End("k", "balancer")

@@ -4,11 +4,11 @@ from random import Random
 
 import pytest
 
-from cluster._kubernetes.api.network_policy import essentials
-from cluster._world.faults import Delay, Partition
-from nodes._network.datapath.routing import End, Route, Router
-from nodes._network.datapath.shaping import Flow
-from nodes._network.datapath.trace import describe, trace
+from cluster.api.network_policy import essentials
+from cluster.faults.rules import Delay, Partition
+from nodes.network.datapath.routing import End, Route, Router
+from nodes.network.datapath.shaping import Flow
+from nodes.network.datapath.trace import describe, trace
 from nodes.proxy.table import ServiceAddress
 from tests.nodes.network.datapath.test_shaping import A, B, C, network
 

@@ -1,0 +1,337 @@
+"""Availability: the shares of the requests that were answered, refused and unanswered, and the longest time without an
+answer. All requests count that were due, whether or not their client was free to send them (`requests.py`).
+
+A refused operation of the store certainly had no effect; an unanswered one may have.
+"""
+
+import math
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from fnmatch import fnmatchcase
+
+from capstan.checkers.checker import Check, Finding, Needs, nothing_to_check
+from capstan.checkers.clients.left_out import LeftOut
+from capstan.checkers.clients.requests import (
+    HELD_BACK,
+    Request,
+    Silence,
+    answers,
+    by_group,
+    dealt_to_minority,
+    due_within,
+    format_answers,
+    interrupted,
+    longest_silence,
+    matching_operations,
+    requests_of,
+    workload_of,
+)
+from capstan.checkers.fault_windows import (
+    DURING_OPTION,
+    counted_windows,
+    in_any_window,
+    is_on_side,
+    side_of,
+)
+from capstan.checkers.numbers import apart, percent
+from capstan.checkers.options import Option, Options
+from capstan.checkers.validity.own_clients import report_of
+from capstan.checkers.validity.partition_sides import place_of_clients
+from capstan.history.record import OUTCOMES, Operation
+from capstan.history.run import Run
+from cluster.base.errors import REASONS
+from cluster.base.wording import counted
+
+
+@dataclass(frozen=True, slots=True)
+class OperationCounts:
+    """Outcomes of the operations of one side, kind and read mode."""
+
+    side: str
+    kind: str
+    mode: str
+    tried: int
+    answered: int
+    refused: int
+    unanswered: int
+
+
+def count_requests(run: Run, requests: Iterable[Request]) -> list[OperationCounts]:
+    groups: dict[tuple[str, str, str], list[str]] = {}
+    for request in requests:
+        o = request.operation
+        groups.setdefault((_side(run, request) or o.site, o.function, o.mode), []).append(request.outcome)
+    return [
+        OperationCounts(*group, len(found), found.count("ok"), found.count("fail"), found.count("unknown"))
+        for group, found in sorted(groups.items())
+    ]
+
+
+def _side(run: Run, request: Request) -> str:
+    """Returns the side on which its client was when it was due."""
+    return side_of(run, _when_due(run, request))
+
+
+def _when_due(run: Run, request: Request) -> Operation:
+    o = request.operation
+    return replace(o, start=request.due) if o.turns and run.strikes else o
+
+
+@dataclass(frozen=True, slots=True)
+class _Measurement:
+    """The requests that count, the shares of their outcomes, and which limits those break.
+
+    `late` answers came when the fault was over, `left_out` requests were interrupted, and the options have passed over
+    those that are `not_chosen`. Those `in_minority` are of clients that a cut has put there."""
+
+    requests: Sequence[Request]
+    answered: float
+    refused: float
+    unanswered: float
+    silence: Silence
+    late: int
+    left_out: int
+    not_chosen: int
+    in_minority: int
+    too_few: bool
+    too_many: bool
+    too_long: bool
+
+
+def _check_availability(run: Run, options: Options) -> Finding:
+    found = _measure(run, options)
+    if found is None:
+        return nothing_to_check("availability", matching_operations(run))
+    figures = {"answered": found.answered, "refused": found.refused, "unanswered": found.unanswered}
+    figures["silence"] = found.silence.seconds
+    summary, sentences = _summary(run, found, options), _describe(run, found.requests, found.left_out)
+    if options["within"] is None and found.answered < 1:
+        sentences.append(_silence(found))
+    if found.not_chosen:  # the summary is long already, and the scenario itself has asked for this
+        sentences.append(f"left out: {LeftOut.NOT_CHOSEN.describe(found.not_chosen)}")
+    if found.in_minority:
+        summary += f"; left out: {LeftOut.IN_MINORITY.describe(found.in_minority)}"
+    finding = Finding("availability", "ok", summary, len(found.requests), sentences, {}, figures)
+    if all(options[limit] is None for limit in ("atLeast", "atMost", "within")):
+        return replace(finding, outcome="unknown", summary=f"{summary}; no limit is set")
+    return _violation(run, finding, found) if found.too_few or found.too_many or found.too_long else finding
+
+
+def _measure(run: Run, options: Options) -> _Measurement | None:
+    """Decides whether the limits are kept. Returns None if no request counts."""
+    chosen, unfinished = counted_windows(run, options["during"]), interrupted(run)
+    due = list(requests_of(run.operations))
+    matching = [r for r in due if of_these_clients(run, r, options)]
+    left_out = {r.number for r in matching if r.number in unfinished and in_any_window(r.due, chosen)}
+    matching = [r for r in matching if r.number not in unfinished]
+    matching, in_minority = _without_minority(run, matching, options)
+    requests = due_within(matching, chosen)
+    if not requests:
+        return None
+    silence, counts = longest_silence(run, matching, chosen), Counter(r.outcome for r in requests)
+    answered, refused, unanswered = (counts[outcome] / len(requests) for outcome in OUTCOMES)
+    # An answer that came when the fault was over does not show that the system answers during the fault.
+    late = sum(r.outcome == "ok" and not in_any_window(r.operation.end, chosen) for r in requests)
+    least, most, within = options["atLeast"], options["atMost"], options["within"]
+    return _Measurement(
+        requests,
+        answered,
+        refused,
+        unanswered,
+        silence,
+        late,
+        len(left_out),
+        sum(r.number not in unfinished for r in due) - len(requests) - in_minority,
+        in_minority,
+        too_few=least is not None and answered < least,
+        too_many=most is not None and (counts["ok"] - late) / len(requests) > most,
+        too_long=within is not None and silence.seconds > within,
+    )
+
+
+def share_answered_at_last(run: Run, options: Options) -> float:
+    """Returns the share of the counted requests that were answered, even if only when the fault was over."""
+    found = _measure(run, options)
+    if found is None:
+        return 0.0
+    return sum(r.outcome == "ok" or r.error == HELD_BACK for r in found.requests) / len(found.requests)
+
+
+def _without_minority(run: Run, requests: list[Request], options: Options) -> tuple[list[Request], int]:
+    """Leaves out the requests of clients that a cut has dealt to the minority, unless the check names a site. Also
+    returns how many of those would have counted."""
+    if options["site"]:
+        return requests, 0
+    dealt, chosen = dealt_to_minority(run), counted_windows(run, options["during"])
+    left_out = sum(r.number in dealt and in_any_window(r.due, chosen) for r in requests)
+    return [r for r in requests if r.number not in dealt], left_out
+
+
+def _summary(run: Run, found: _Measurement, options: Options) -> str:
+    """Returns the sentence that may become the verdict. The causes are left to the sentences below it."""
+    least, most, answered = options["atLeast"], options["atMost"], found.answered
+    which, is_ok = _counted_requests(run, found, options), not (found.too_few or found.too_many or found.too_long)
+    if most is not None and answered > most and not found.too_many:
+        in_time = percent(answered - found.late / len(found.requests), most)
+        late = f"{counted(found.late, 'answer')} came only when the fault was over"
+        parts = [f"{in_time} of {which} were answered, and {late}"]
+    else:
+        parts = [f"{percent(answered, least, most)} of {which} were answered{_failures(found)}"]
+    if held := sum(r.error == HELD_BACK for r in found.requests):
+        parts[0] += f" ({counted(held, 'answer')} came only when the fault was over)"
+    if found.too_few or (is_ok and least is not None):
+        parts.append(f"at least {percent(least, answered)} must be answered")
+    if found.too_many or (is_ok and most is not None):
+        parts.append(f"at most {percent(most, answered)} may be answered")
+    if found.too_long:
+        parts.append(f"{_silence(found)}, more than {apart(options['within'], found.silence.seconds, digits=2)} s")
+    elif options["within"] is not None:
+        parts.append(f"{_silence(found)}, and {options['within']:g} s are allowed")
+    return "; ".join(parts)
+
+
+def _counted_requests(run: Run, found: _Measurement, options: Options) -> str:
+    """Returns their number and their side, as in "120 operations in the minority"."""
+    site, operations = options["site"], [r.operation for r in found.requests]
+    text = f"{len(operations)} {'requests' if all(o.asks_service for o in operations) else 'operations'}"
+    if site in ("majority", "minority"):
+        return f"{text} in the {site}"
+    if site:
+        return f"{text} {'on' if site.startswith('side ') else 'at'} {site}"
+    return f"{text} {place_of_clients(run, operations)}" if options["during"] == "partition" else text
+
+
+def _failures(found: _Measurement) -> str:
+    if not all(r.operation.asks_service for r in found.requests):
+        return f", {percent(found.refused)} were refused, {percent(found.unanswered)} got no answer"
+    # To the user of a Service, an error and a timeout are the same harm.
+    failed = sum(r.outcome != "ok" for r in found.requests)
+    return f", {failed} failed" if failed else ""
+
+
+def _silence(found: _Measurement) -> str:
+    return f"the longest time without an answer was {found.silence}"
+
+
+def _violation(run: Run, finding: Finding, found: _Measurement) -> Finding:
+    """Returns the finding as a violation, with the requests that show it and their errors."""
+    since = -math.inf if found.too_few or found.too_many else found.silence.since
+    shown = [r for r in found.requests if (r.outcome == "ok") is found.too_many and r.due >= since]
+    evidence = {"operations": list(dict.fromkeys(r.number for r in shown))[:50]}
+    # The sentence on each workload has the errors of its requests to Services already.
+    unexplained = (r for r in found.requests if r.outcome != "ok" and not r.operation.asks_service)
+    failures = [] if found.too_many else answers(unexplained)
+    because = [*finding.because, *(f"{count} times {_explain(error)}" for error, count in failures[:5])]
+    return replace(finding, outcome="violated", because=because, evidence=evidence, hosts=_sites(run, found))
+
+
+def _sites(run: Run, found: _Measurement) -> list[str]:
+    """Returns the sites that are counted by themselves. The store's clients on a side of a partition are not, unless
+    they are of several workloads or have had the longest silence."""
+    groups = by_group(found.requests)
+    several = len({workload_of(each[0].operation) for each in groups.values()}) > 1
+    return [
+        each[0].operation.site
+        for group, each in groups.items()
+        if several or group == found.silence.group or any(r.operation.asks_service or not _side(run, r) for r in each)
+    ]
+
+
+def of_these_clients(run: Run, request: Request, options: Options) -> bool:
+    """Returns whether the options `workload`, `site`, `kind` and `mode` select it."""
+    o, workload, site = request.operation, options["workload"], options["site"]
+    if options["kind"] not in ("", o.function) or options["mode"] not in ("", o.mode):
+        return False
+    at_site = not site or fnmatchcase(o.site, site) or is_on_side(run, _when_due(run, request), site)
+    return at_site and (not workload or workload_of(o) == workload)
+
+
+def _describe(run: Run, requests: Sequence[Request], left_out: int) -> list[str]:
+    """Returns sentences on each workload and site, on each side and kind, and on how the requests were counted."""
+    groups = by_group(requests)
+    several = len({workload_of(found[0].operation) for found in groups.values()}) > 1
+    sentences = [
+        f"{group}: {sum(r.outcome == 'ok' for r in found)} of {len(found)} answered"
+        + (f" ({seen})" if (seen := format_answers(found)) else "")
+        for group, found in groups.items()
+        if several or found[0].operation.asks_service
+    ]
+    sentences += _by_side(run, [r for r in requests if r.operation.asks_service])
+    sentences += map(_describe_counts, count_requests(run, (r for r in requests if not r.operation.asks_service)))
+    if waited := len(requests) - len({r.number for r in requests}):
+        text = f"a client that still waited for an answer could not send {counted(waited, 'request')}"
+        sentences.append(f"{text}; such a request gets the outcome of the client's next one")
+    for name in dict.fromkeys(workload_of(found[0].operation) for found in groups.values()):
+        if (report := report_of(run, name)).get("restarts"):
+            text = f"{name}: {counted(report['restarts'], 'time')} a client's program had to be started again"
+            sentences.append(f"{text}; no request was due in the {report['starting']:.1f} s that this took")
+    if left_out:
+        sentences.append(f"left out: {counted(left_out, 'operation')} still open at the end of the run or the client")
+    return sentences
+
+
+def _by_side(run: Run, requests: Sequence[Request]) -> list[str]:
+    """Returns a sentence on each side of a partition, if several have had requests to Services."""
+    outcomes: dict[str, list[str]] = {}
+    for request in requests:
+        if side := _side(run, request):
+            outcomes.setdefault(side, []).append(request.outcome)
+    if len(outcomes) < 2:
+        return []
+    return [f"{side}: {found.count('ok')} of {len(found)} answered" for side, found in sorted(outcomes.items())]
+
+
+def _describe_counts(counts: OperationCounts) -> str:
+    what = f"{counts.mode} {counts.kind}".strip()
+    where = f" ({counts.side})" if counts.side else ""
+    outcomes = f"{counts.answered} of {counts.tried} answered, {counts.refused} refused, {counts.unanswered} unanswered"
+    return f"{what}{where}: {outcomes}"
+
+
+def _explain(error: str) -> str:
+    if error == "StreamBroken":
+        return f"{error}: the connection broke before the answer came"
+    return f"{error}: {REASONS[error].doc}" if error in REASONS else error
+
+
+CLIENT_OPTIONS: Mapping[str, Option] = {
+    "workload": Option("text", "count only this workload (its name, or its type if it has none)", ""),
+    "site": Option(
+        "text",
+        "count only clients at this site (a pattern), or on this side of a partition: majority, minority, side N",
+        "",
+    ),
+    "kind": Option("word", "count only operations of this kind", ""),
+    "mode": Option("word", "count only reads of this mode", ""),
+    "during": DURING_OPTION,
+}
+
+
+def _vary(check: Check, options: Options) -> Check:
+    """With `atMost` it expects the faults to have an effect. Only if it wants no answer at any time, as under a policy,
+    does it need no answer before the faults."""
+    if options["atMost"] is None:
+        return check
+    return replace(check, needs=replace(check.needs, effect=True, answers=options["during"] != "all"))
+
+
+CHECKS: Mapping[str, Check] = {
+    "availability": Check(
+        "The share of answered requests, and the longest time without an answer, are within the limits.",
+        _check_availability,
+        ("operations",),
+        {
+            **CLIENT_OPTIONS,
+            "atLeast": Option("share", "the least share that must be answered"),
+            "atMost": Option(
+                "share", "the greatest share that may be answered; 0 for a side that must refuse everything"
+            ),
+            "within": Option("duration", "the longest time that a workload may go without an answer at any site"),
+        },
+        about="store",
+        needs=Needs(clients=("register", "append"), requests="all"),
+        clusters="together",
+        vary=_vary,
+    )
+}

@@ -1,0 +1,1 @@
+"""The checks of failover and of elections."""

@@ -1,0 +1,516 @@
+"""The check "failover": how long until a new leader was elected, or until a workload's lost pods were back.
+
+The bound is the scenario's, or what `failover_timeline` predicts from the run's timers. A new leading
+controller manager starts its timers anew, so the latest predicted times then count from its election.
+
+A new leader is demanded if the old one has ended, and may be the same host again. One is also demanded if the leader
+was stopped or cut off from its majority for longer than its timeout, while others could take over. The pods of a node
+have to be replaced only if its kubelet was away until their eviction was due. A shorter fault leaves the check unknown.
+
+Killed containers and deleted pods (`pod_outages`) are judged only in a run without a lost node to judge, because the
+steps of the two have the same names and count from different moments.
+"""
+
+import math
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from enum import IntEnum
+from operator import attrgetter
+from typing import NamedTuple
+
+from capstan.checkers.checker import Check, Finding, Needs, PodChoice, nothing_to_check
+from capstan.checkers.clients.acknowledged import is_acknowledged_write
+from capstan.checkers.failover.elections import Election, leader_at, leader_elections
+from capstan.checkers.failover.leaderships import leaderships_of
+from capstan.checkers.failover.lost_hosts import (
+    Loss,
+    announced_losses,
+    leader_timeout,
+    losses_of_leader,
+    lost_nodes,
+    timing_of,
+)
+from capstan.checkers.failover.pod_outages import PodOutage, pod_outages, restart_counts, struck_pods
+from capstan.checkers.failover.timeline import FailoverStep, FailoverTimeline, Object
+from capstan.checkers.fault_windows import Window, fault_end, hitting, struck_by
+from capstan.checkers.object_checks import observer_events
+from capstan.checkers.options import Option, Options
+from capstan.checkers.reach import Reach
+from capstan.history.run import InjectedFault, ObjectEvent, Run
+from cluster.api import meta, views
+from cluster.api.pod_selectors import PodSelector, parse_pods, split_namespace
+from cluster.api.selectors import from_workload_selector
+from cluster.base.errors import StatusError
+
+NAME = "failover"
+NODE_LEASE_NAMESPACE = "kube-node-lease"
+_MANAGER = "kube-controller-manager"
+
+
+class _Cause(IntEnum):
+    """How well a fault explains an election: it has only disturbed the leader, has taken it away for a moment or asked
+    it to hand over, or has left the others no choice."""
+
+    POSSIBLE = 1
+    LIKELY = 2
+    CERTAIN = 3
+
+
+class _LostLeadership(NamedTuple):
+    """A fault, the time at which it met the leader `old`, and the next election."""
+
+    fault: InjectedFault
+    since: float
+    old: str
+    after: Election | None
+    cause: _Cause
+
+
+@dataclass(slots=True)
+class _FailoverReport:
+    """What was seen of the failovers of one run.
+
+    `late` names the steps that took too long or did not happen, and `excuses` say why a loss needed no failover.
+    `undecided` names the steps that the run did not wait for. A figure is the worst of all failovers, so it is among
+    the `lacking` as soon as one of them has not got that far."""
+
+    looked_at: int = 0
+    sentences: list[str] = field(default_factory=list)
+    late: list[str] = field(default_factory=list)
+    excuses: list[str] = field(default_factory=list)
+    figures: dict[str, float] = field(default_factory=dict)
+    predictions: dict[str, tuple[float, float]] = field(default_factory=dict)
+    hosts: list[str] = field(default_factory=list)
+    undecided: list[str] = field(default_factory=list)
+    lacking: set[str] = field(default_factory=set)
+
+    def add(self, sentence: str, late: bool) -> None:
+        self.sentences.append(sentence)
+        if late:
+            self.late.append(sentence)
+
+    def record_max(self, name: str, seconds: float | None, predicted: tuple[float, float] | None = None) -> None:
+        if seconds is None:
+            self.lacking.add(name)
+            self.figures.pop(name, None)
+            self.predictions.pop(name, None)
+        elif name not in self.lacking and seconds >= self.figures.get(name, -math.inf):
+            self.figures[name] = max(seconds, 0.0)
+            self.predictions.pop(name, None)
+            if predicted is not None:
+                self.predictions[name] = predicted
+
+
+def _check_failover(run: Run, options: Options) -> Finding:
+    report = _FailoverReport()
+    if options["workload"]:
+        what = f"faults that took away a node with pods of {options['workload']}, or killed or deleted a ready one"
+        selector = _selector(run, options["workload"])
+        if selector is None or not any(selector.matches(event.object) for event in observer_events(run, "Pod")):
+            return nothing_to_check(NAME, f"pods of {options['workload']}", remedy="")  # the name is the mistake
+        _check_workload_failover(run, selector, options, report)
+        if not report.looked_at:
+            _check_pod_outages(run, selector, options, report)
+    else:
+        what = f"faults that took away the leader of {options['role']}"
+        _check_leader_failover(run, options, report)
+    if not report.looked_at:
+        finding = nothing_to_check(NAME, what)
+        return replace(finding, summary=f"nothing to check: {report.excuses[0]}") if report.excuses else finding
+    finding = Finding(NAME, "ok", report.sentences[-1], report.looked_at, report.sentences, {}, report.figures)
+    finding = replace(finding, predictions=report.predictions)
+    if report.late:
+        return replace(finding, outcome="violated", summary=report.late[0], hosts=report.hosts)
+    return replace(finding, outcome="unknown", summary=report.undecided[0]) if report.undecided else finding
+
+
+# ── leaders ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) -> None:
+    role, within = options["role"], options["within"]
+    elections = leader_elections(run, role)
+    for fault, since, old, after, _ in _lost_leaderships(run, role, elections, report):
+        report.looked_at += 1
+        report.hosts += [old, *struck_by([fault])]
+        head = f"{fault.name} at {since:.3f} s took away {old}, the leader of {role}"
+        if after is None:
+            report.add(f"{head}; no new leader was elected", True)
+            report.record_max("seconds", None)
+            report.record_max("firstWrite", None)
+            continue
+        took = after[0] - since
+        report.hosts.append(after[1])
+        healed = _healing_after(run, since)
+        report.record_max("seconds", took if after[0] <= healed else None)
+        sentence = f"{head}; {after[1]} was elected {took:.3f} s later"
+        if after[0] > healed:
+            sentence += ", but only after the timeline had ended and its faults were healed, so that is no measure"
+        writes = (o for o in run.operations if is_acknowledged_write(o) and o.workload not in run.meta.own_clients)
+        write = min((o.end for o in writes if o.start > since), default=None)
+        is_measured = role == "store" and write is not None and write <= healed
+        report.record_max("firstWrite", write - since if write is not None and is_measured else None)
+        if role == "store" and write is not None:
+            sentence += f", and the first write was acknowledged after {write - since:.3f} s"
+        is_late = within is not None and took > within
+        report.add(f"{sentence} (expected: an election within {within:g} s)" if is_late else sentence, is_late)
+        if after[0] > healed > since + leader_timeout(run, role, since):  # the faults have kept it from its time
+            report.undecided.append(sentence)
+
+
+def _healing_after(run: Run, since: float) -> float:
+    """Returns when the timeline's end undid the faults that were still in force. It is infinite if there were none.
+
+    An election that the faults would have kept going for long may then end at once."""
+    _, end = run.meta.phases.get("timeline", (0.0, math.inf))
+    is_in_force = any(fault_end(fault, run) >= end for fault in hitting(run))
+    return end if is_in_force and since <= end else math.inf
+
+
+def _lost_leaderships(
+    run: Run, role: str, elections: Sequence[Election], report: _FailoverReport
+) -> list[_LostLeadership]:
+    """Returns the leaderships that faults have ended or had to. An election is the work of its likeliest causes."""
+    found = list(_suspects(run, role, elections, report))
+    likeliest: dict[Election | None, _Cause] = {}
+    for each in found:
+        likeliest[each.after] = max(each.cause, likeliest.get(each.after, each.cause))
+    return [each for each in found if each.cause == likeliest[each.after]]
+
+
+def _suspects(run: Run, role: str, elections: Sequence[Election], report: _FailoverReport) -> Iterator[_LostLeadership]:
+    leaderships = leaderships_of(run, role)
+    for fault in run.strikes:
+        old = leader_at(elections, fault.since)
+        if not leaderships.is_claimed(old, fault.since):  # an election that is under way is not this fault's
+            continue
+        # A host that has handed over before it went away, as a replaced member does, leaves nothing to elect.
+        losses = [loss for loss in losses_of_leader(run, fault, old, role) if leader_at(elections, loss.since) == old]
+        since = losses[0].since if losses else fault.since
+        after = next((election for election in elections if election[0] > since), None)
+        timeout = leader_timeout(run, role, since)
+        if any(loss.has_ended or (loss.is_replaceable and loss.seconds > timeout) for loss in losses):
+            yield _LostLeadership(fault, since, old, after, _Cause.CERTAIN)
+        elif after is not None and _is_within(after[0], _deposing_windows(run, fault, old, losses, timeout)):
+            is_likely = bool(losses) or fault.did("made leader", "removed")
+            yield _LostLeadership(fault, since, old, after, _Cause.LIKELY if is_likely else _Cause.POSSIBLE)
+        elif losses:
+            report.excuses.append(_excuse(losses[0], "nothing could take over"))
+
+
+def _is_within(time: float, windows: Iterable[Window]) -> bool:
+    return any(since <= time <= until for since, until in windows)
+
+
+def _deposing_windows(
+    run: Run, fault: InjectedFault, leader: str, losses: Sequence[Loss], timeout: float
+) -> Iterator[Window]:
+    """Yields the times in which an election counts as the work of a fault that may depose a leader, and need not."""
+    if losses:
+        yield losses[0].since, losses[-1].until + timeout
+        return
+    for effect in (*Reach(run, fault).effects_on(leader), *fault.effects_of("made leader")):
+        if effect.kind == "removed":  # a leader hands over before it leaves
+            yield fault.since, effect.until
+        elif effect.kind != "cut":  # a cut that is no loss has left the leader its majority
+            yield effect.since, effect.until
+
+
+def _excuse(loss: Loss, otherwise: str) -> str:
+    why = "too short to be replaced" if loss.is_replaceable else f"while {otherwise}"
+    return f"{loss.name} was away for {loss.seconds:.2f} s, {why}"
+
+
+# ── nodes ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _check_workload_failover(run: Run, selector: PodSelector, options: Options, report: _FailoverReport) -> None:
+    for fault in run.strikes:
+        announced = list(announced_losses(run, fault))
+        for loss, noticed in announced:
+            timeline = _timeline(run, selector, options, loss, is_announced=True)
+            steps = timeline.announced_steps(loss.since, timing_of(run), noticed)
+            if timeline.victims:
+                _check_announced(run, selector, fault, loss, steps, options, report)
+        for loss in _longest_losses(run, fault):
+            node = loss.name
+            timeline = _timeline(run, selector, options, loss)
+            if not timeline.victims or any(each.name == node for each, _ in announced):
+                continue
+            renewals = _renewals(run, node)
+            renewed = max((time for time in renewals if time <= loss.since), default=loss.since)
+            steps = [_after_takeovers(run, step, renewed, loss) for step in timeline.steps(renewed, timing_of(run))]
+            eviction = next(step for step in steps if step.name == "evicted")
+            is_due = loss.is_replaceable and loss.until - renewed > eviction.predicted[1]
+            back = min((time for time in renewals if time > loss.until), default=math.inf)
+            # If the node was back for long enough to be missed anew, the eviction is the work of a later loss.
+            latest = back + timing_of(run).node_monitor_grace
+            has_evicted = eviction.seconds is not None and renewed + eviction.seconds < latest
+            if not has_evicted and not is_due:
+                report.excuses.append(_excuse(loss, "the control plane was away too"))
+                continue
+            report.looked_at += 1
+            report.hosts += [node, timeline.new_node, *struck_by([fault])]
+            _check_steps(f"{node} ({fault.name} at {fault.since:.1f} s)", steps, options, report)
+            _record_node_outage(run, selector, loss, steps, loss.since - renewed, report)
+
+
+def _service(selector: PodSelector, options: Options) -> tuple[str, str]:
+    """Returns the namespace and the name of the Service whose endpoints count."""
+    name = split_namespace(options["service"] or options["workload"])[1]
+    return split_namespace(options["service"])[0] or selector.namespace, name
+
+
+def _timeline(
+    run: Run, selector: PodSelector, options: Options, loss: Loss, *, is_announced: bool = False
+) -> FailoverTimeline:
+    namespace, service = _service(selector, options)
+    timeline = FailoverTimeline(loss.name, {}, service, is_announced=is_announced)
+    timeline.start(list(filter(selector.matches, _pods_at(run, loss.since))))
+    for event in observer_events(run, "Node", "Pod", "EndpointSlice") if timeline.victims else ():
+        if event.time > loss.since and _concerns(event, selector, namespace):
+            timeline.feed(event.kind, event.type, event.object, event.time)
+    return timeline
+
+
+def _check_announced(
+    run: Run,
+    selector: PodSelector,
+    fault: InjectedFault,
+    loss: Loss,
+    steps: list[FailoverStep],
+    options: Options,
+    report: _FailoverReport,
+) -> None:
+    """Judges a shutdown or a failed runtime, whose steps count from the fault."""
+    steps = [_after_takeovers(run, step, loss.since, loss) for step in steps]
+    eviction = next(step for step in steps if step.name == "evicted")
+    has_evicted = eviction.seconds is not None and eviction.seconds <= loss.seconds + timing_of(run).node_monitor_grace
+    if not has_evicted and not (loss.is_replaceable and loss.seconds > eviction.predicted[1]):
+        report.excuses.append(_excuse(loss, "the control plane was away too"))
+        return
+    report.looked_at += 1
+    report.hosts += [loss.name, *struck_by([fault])]
+    during = [step for step in steps if step.name != "tainted" or (step.seconds or math.inf) <= loss.seconds]
+    _check_steps(f"{loss.name} ({fault.name} at {fault.since:.1f} s)", during, options, report, "the fault")
+    _record_node_outage(run, selector, loss, steps, 0.0, report)
+
+
+def _after_takeovers(run: Run, step: FailoverStep, renewed: float, loss: Loss) -> FailoverStep:
+    """Returns the step with its latest time counted from the last election of a manager that came before it."""
+    until = loss.until + leader_timeout(run, _MANAGER, loss.until) if step.seconds is None else renewed + step.seconds
+    delays = (time - renewed for time, _ in leader_elections(run, _MANAGER) if renewed < time <= until)
+    return step.after_election(max(delays, default=0.0))
+
+
+def _renewals(run: Run, node: str) -> list[float]:
+    """Returns the times at which the node renewed its Lease."""
+    lease = f"{NODE_LEASE_NAMESPACE}/{node}"
+    return [event.time for event in observer_events(run, "Lease") if meta.key_of(event.object) == lease]
+
+
+def _longest_losses(run: Run, fault: InjectedFault) -> Iterable[Loss]:
+    """Returns one loss for each node, also if its kubelet has ended again and again."""
+    return {loss.name: loss for loss in sorted(lost_nodes(run, fault), key=attrgetter("seconds"))}.values()
+
+
+def _check_steps(
+    subject: str, steps: list[FailoverStep], options: Options, report: _FailoverReport, origin: str = "the last renewal"
+) -> None:
+    """With a bound only the last step counts: the endpoint of the new pod, or without a Service the running pod."""
+    within = options["within"]
+    has_service = any(s.name.startswith("endpoint") and s.seconds is not None for s in steps)
+    for step in steps:
+        if step.name.startswith("endpoint") and not has_service:
+            continue
+        head = f"{subject}: {step.name}"
+        last = step.name == ("endpoint added" if has_service else "running")
+        report.record_max(step.name, step.seconds, step.predicted)
+        if step.seconds is None:
+            report.add(f"{head} was not seen", last)
+            continue
+        earliest, latest = step.predicted
+        if within is not None:
+            expected, wrong = f"within {within:.1f} s", last and step.seconds > within
+        else:
+            expected = f"{earliest:.1f} to {latest:.1f} s"
+            wrong = not earliest - 0.5 <= step.seconds <= latest
+        report.add(f"{head} {step.seconds:.3f} s after {origin} (expected: {expected}): {step.what}", wrong)
+
+
+def _record_node_outage(
+    run: Run, selector: PodSelector, loss: Loss, steps: list[FailoverStep], silent: float, report: _FailoverReport
+) -> None:
+    """The `steps` count from `silent` seconds before the fault."""
+    seen = {step.name: step.seconds - silent for step in steps if step.seconds is not None}
+    predicted = {step.name: (max(step.predicted[0] - silent, 0.0), step.predicted[1] - silent) for step in steps}
+    has_service = any(name.startswith("endpoint") for name in seen)
+    others = [pod for pod in _pods_at(run, loss.since) if selector.matches(pod) and views.pod_node(pod) != loss.name]
+    has_spare = _has_spare(run, others, loss.since, loss.since + seen.get("running", math.inf))
+    _record_outage(seen, predicted, _serving_step(has_service, has_spare), report)
+
+
+# ── containers and pods ──────────────────────────────────────────────────────────────────────────────────────
+
+
+def _check_pod_outages(run: Run, selector: PodSelector, options: Options, report: _FailoverReport) -> None:
+    faults = [fault for fault in hitting(run) if struck_pods(fault)]
+    if not faults:
+        return
+    namespace, service = _service(selector, options)
+    events = [event for event in observer_events(run, "Pod", "EndpointSlice") if _concerns(event, selector, namespace)]
+    for fault in faults:
+        pods = list(filter(selector.matches, _pods_at(run, math.nextafter(fault.since, -math.inf))))
+        outages = pod_outages(run, fault, pods, events, service)
+        for outage in outages:
+            report.looked_at += 1
+            report.hosts += [views.pod_node(outage.pod), *struck_by([fault])]
+            _check_pod_steps(run, fault, outage, options["within"], report)
+        if outages:
+            _record_pod_outages(run, fault, pods, outages, report)
+
+
+def _record_pod_outages(
+    run: Run, fault: InjectedFault, pods: Sequence[Object], outages: Sequence[PodOutage], report: _FailoverReport
+) -> None:
+    """The service is back with the first pod that returns, or with a spare pod once the last lost one is left out."""
+    first = min(outages, key=lambda outage: outage.seen.get(outage.steps[-1], math.inf))
+    struck = struck_pods(fault)
+    others = [pod for pod in pods if meta.key_of(pod) not in struck]
+    has_spare = _has_spare(run, others, fault.since, fault.since + first.seen.get("running", math.inf))
+    for outage in outages if has_spare else [first]:
+        predicted = {step: (0.0, seconds) for step, seconds in outage.latest.items()}
+        _record_outage(outage.seen, predicted, _serving_step("endpoint added" in outage.steps, has_spare), report)
+
+
+def _check_pod_steps(
+    run: Run, fault: InjectedFault, outage: PodOutage, within: float | None, report: _FailoverReport
+) -> None:
+    """Judges the steps of one pod. With a bound only the last one counts, as for a node."""
+    for step in outage.steps:
+        seconds, latest, is_last = outage.seen.get(step), outage.latest.get(step), step == outage.steps[-1]
+        report.record_max(step, seconds, None if latest is None else (0.0, latest))
+        head = f"pod {meta.key_of(outage.pod)} ({fault.name} at {fault.since:.1f} s): {step}"
+        bound = latest
+        if within is not None:
+            bound = within if is_last else None
+        expected = "" if bound is None else f" (expected: within {bound:.1f} s)"
+        if seconds is not None:
+            report.add(f"{head} {seconds:.3f} s after the fault{expected}", bound is not None and seconds > bound)
+            continue
+        watched = run.meta.phases.get("settle", (0.0, run.meta.seconds))[1] - fault.since
+        is_late = bound is not None and watched > bound
+        report.add(f"{head} was not seen in the {watched:.1f} s after the fault{expected}", is_late)
+        if is_last and not is_late:
+            report.undecided.append(f"{report.sentences[-1]}, so the outage is not known")
+
+
+# ── outages ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _serving_step(has_service: bool, has_spare: bool) -> str:
+    """Returns the step with which requests are answered again. A spare pod answers once the lost one gets none."""
+    if has_spare:
+        return "endpoint removed" if has_service else "detected"
+    return "endpoint added" if has_service else "running"
+
+
+def _has_spare(run: Run, pods: Sequence[Object], since: float, until: float) -> bool:
+    """Returns whether one of these pods was ready in all of this time. A pod that was lost too still looks
+    ready for a while, so one moment would not do."""
+    ready = {meta.uid_of(pod) for pod in pods if views.pod_ready(pod) and not meta.deleting(pod)}
+    restarts: dict[str, dict[str, int]] = {}
+    for event in observer_events(run, "Pod"):
+        pod, uid = event.object, meta.uid_of(event.object)
+        if event.time > until:
+            break
+        counts = restart_counts(pod)
+        is_lost = event.type == "DELETED" or meta.deleting(pod) or not views.pod_ready(pod)
+        if event.time > since and (is_lost or counts != restarts.get(uid)):
+            ready.discard(uid)
+        restarts[uid] = counts
+    return bool(ready)
+
+
+def _record_outage(
+    seen: Mapping[str, float], predicted: Mapping[str, tuple[float, float]], serving: str, report: _FailoverReport
+) -> None:
+    """Records the four times of Vayghan et al., "Kubernetes as an Availability Manager for Microservice Applications".
+
+    `seen` and `predicted` count from the fault, and `serving` is the step that ends the outage."""
+    detected = seen.get("detected")
+
+    def since_detection(step: str) -> float | None:
+        return None if detected is None or step not in seen else seen[step] - detected
+
+    report.record_max("reaction", detected, predicted.get("detected"))
+    report.record_max("repair", since_detection("running"))
+    report.record_max("recovery", since_detection(serving))
+    report.record_max("outage", seen.get(serving), predicted.get(serving))
+
+
+def _selector(run: Run, workload: str) -> PodSelector | None:
+    """Returns what selects the workload's pods: a text such as shop/app=web, or the workload of that name."""
+    namespace, name = split_namespace(workload)
+    if "=" in name or not name:
+        try:
+            return parse_pods(workload)
+        except StatusError:
+            return None
+    for event in observer_events(run, "Deployment", "StatefulSet", "ReplicaSet"):
+        if meta.name_of(event.object) == name and namespace in ("", meta.namespace_of(event.object)):
+            labels = from_workload_selector(event.object["spec"].get("selector"))
+            return PodSelector(meta.namespace_of(event.object), labels)
+    return None
+
+
+def _concerns(event: ObjectEvent, selector: PodSelector, service_namespace: str) -> bool:
+    if event.kind == "Pod":
+        return selector.matches(event.object)
+    return event.kind == "Node" or service_namespace in ("", meta.namespace_of(event.object))
+
+
+def _pods_at(run: Run, time: float) -> list[Object]:
+    pods: dict[str, Object] = {}
+    for event in observer_events(run, "Pod"):
+        if event.time > time:
+            break
+        uid = meta.uid_of(event.object)
+        if event.type == "DELETED":
+            pods.pop(uid, None)
+        else:
+            pods[uid] = event.object
+    return list(pods.values())
+
+
+def _vary(check: Check, options: Options) -> Check:
+    if not options["workload"]:
+        return check if options["role"] == "store" else replace(check, about="cluster")
+    kinds = ("Pod", "Node", "EndpointSlice", "Lease", "Deployment", "StatefulSet", "ReplicaSet")
+    is_named = "=" not in options["workload"] and not options["workload"].endswith("/")
+    pods = PodChoice(name=options["workload"]) if is_named else PodChoice(labels=options["workload"])
+    return replace(check, about="cluster", needs=replace(check.needs, kinds=kinds, pods=pods))
+
+
+CHECKS: Mapping[str, Check] = {
+    NAME: Check(
+        "After a fault a new leader is elected, or lost pods or killed containers are back, in time.",
+        _check_failover,
+        ("records", "events", "strikes"),
+        {
+            "role": Option("word", "the leader's component: store, kube-scheduler, kube-controller-manager", "store"),
+            "workload": Option(
+                "text", "check pods instead: a Deployment such as shop/web, or labels such as shop/app=web", ""
+            ),
+            "service": Option("text", "the Service whose endpoints count; empty: the one named like the workload", ""),
+            "within": Option(
+                "duration",
+                "the most time since the fault (a silent node: since its last renewal); empty: no limit for "
+                "leaders, the prediction from the timers for pods, which a new leading controller manager starts anew",
+            ),
+        },
+        about="store",
+        needs=Needs(kinds=None, effect=True),
+        vary=_vary,
+    )
+}

@@ -1,0 +1,167 @@
+"""The check `elections`, which counts the campaigns, terms and leaders of a role, and times how long it had none."""
+
+import math
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import pairwise
+
+from capstan.checkers.checker import MAX_SENTENCES, Check, Finding, Needs, nothing_to_check
+from capstan.checkers.failover.leaderships import SHOWN, STORE, Leaderships, leaderships_of, times_with_leader
+from capstan.checkers.fault_windows import (
+    DURING_OPTION,
+    Window,
+    counted_windows,
+    fault_end,
+    in_any_window,
+    merge_windows,
+)
+from capstan.checkers.numbers import apart
+from capstan.checkers.options import Option, Options
+from capstan.history.run import Run
+
+NAME = "elections"
+MEANINGS = {
+    "campaigns": "campaigns that were begun",
+    "preVotes": "times that a member began to ask for pre-votes",
+    "terms": "terms that were begun",
+    "elected": "elections that were won",
+    "changes": "changes of the leader",
+    "leaderless": "seconds without a leader",
+    "longest": "longest time without a leader, in seconds",
+}
+TIMES = ("leaderless", "longest")
+"""The figures that are seconds. Each figure has an option of its name, which is its limit."""
+_TIMELINE = "timeline"
+_LABELS = {
+    "campaigns": "campaigns",
+    "preVotes": "pre-votes",
+    "terms": "new terms",
+    "elected": "elections won",
+    "changes": "changes of the leader",
+    "leaderless": "time without a leader",
+    "longest": "longest time without a leader",
+}
+
+
+def _counted(run: Run, during: str) -> list[Window]:
+    """Returns the times that count. None of them goes beyond the run."""
+    windows: Iterable[Window]
+    if during == _TIMELINE:
+        windows = [run.meta.phases[_TIMELINE]] if _TIMELINE in run.meta.phases else []
+    elif during in DURING_OPTION.choices:
+        windows = counted_windows(run, during)
+    else:
+        windows = (
+            (fault.since, fault_end(fault, run)) for fault in run.strikes if fault.name == during and not fault.error
+        )
+    clipped = ((max(since, 0.0), min(until, run.meta.seconds)) for since, until in windows)
+    return merge_windows((since, until) for since, until in clipped if since < until)
+
+
+def _without_leader(windows: Sequence[Window], led: Sequence[Window]) -> Iterator[Window]:
+    edges = [(-math.inf, -math.inf), *led, (math.inf, math.inf)]
+    for (_, lost), (regained, _) in pairwise(edges):
+        for since, until in windows:
+            if max(lost, since) < min(regained, until):
+                yield max(lost, since), min(regained, until)
+
+
+def _counts(found: Leaderships, windows: Sequence[Window]) -> dict[str, float]:
+    changes = [new.since for old, new in pairwise(found.claims) if new.host != old.host]
+    times = {
+        "campaigns": found.campaigns,
+        "preVotes": found.pre_votes,
+        "terms": found.terms,
+        "elected": [claim.since for claim in found.claims],
+        "changes": changes if found.known_from <= windows[0][0] else None,
+    }
+    recorded = {name: each for name, each in times.items() if each is not None}
+    return {name: float(sum(in_any_window(time, windows) for time in each)) for name, each in recorded.items()}
+
+
+def _judge(run: Run, options: Options) -> Finding:
+    role, during = options["role"], options["during"]
+    found = leaderships_of(run, role)
+    if found.known_from == math.inf:
+        remedy = "`role` is store with an engine that has a leader, a component's Lease, or such as shown:role=leader"
+        return nothing_to_check(NAME, f"records of a leader of {role}", remedy)
+    windows = _counted(run, during)
+    if not windows:
+        names = ", ".join(dict.fromkeys((_TIMELINE, *DURING_OPTION.choices, *(fault.name for fault in run.strikes))))
+        return nothing_to_check(NAME, f"times that count with `during: {during}`", f"choose one that lasts, of {names}")
+    figures, gaps = _counts(found, windows), []
+    if found.known_from <= windows[0][0]:
+        gaps = list(_without_leader(windows, times_with_leader(run, role, found.claims)))
+        lengths = [until - since for since, until in gaps]
+        figures |= {"leaderless": sum(lengths, 0.0), "longest": max(lengths, default=0.0)}
+    elected = [claim for claim in found.claims if in_any_window(claim.since, windows)]
+    lines = [(claim.since, f"{claim.host} became the leader at {claim.since:.3f} s") for claim in elected]
+    lines += [(since, f"there was no leader from {since:.3f} s to {until:.3f} s") for since, until in gaps]
+    finding = _against_limits(role, figures, options)
+    because = (finding.summary, *(line for _, line in sorted(lines)[:MAX_SENTENCES]))
+    hosts = [claim.host for claim in found.claims] if finding.outcome == "violated" else []
+    looked_at = len(windows) + len(found.claims)
+    return replace(finding, looked_at=looked_at, because=because, figures=figures, hosts=list(dict.fromkeys(hosts)))
+
+
+def _number(name: str, value: float, other: float) -> str:
+    return f"{apart(value, other, digits=3)} s" if name in TIMES else f"{value:.0f}"
+
+
+def _against_limits(role: str, figures: Mapping[str, float], options: Options) -> Finding:
+    limits = {name: options[name] for name in MEANINGS if options[name] is not None}
+    for name, limit in limits.items():
+        if name in figures and figures[name] > limit:
+            seen, most = _number(name, figures[name], limit), _number(name, limit, figures[name])
+            return Finding(NAME, "violated", f"{role}: {_LABELS[name]}: {seen}, but the limit is {most}")
+    listed = ", ".join(f"{_LABELS[name]}: {_number(name, value, value)}" for name, value in figures.items())
+    if lacking := [name for name in limits if name not in figures]:
+        return Finding(
+            NAME, "unknown", f"{role}: this run has no record of `{lacking[0]}`, so leave out that limit; {listed}"
+        )
+    if not limits:
+        return Finding(NAME, "unknown", f"{role}: {listed}; no limit is set")
+    return Finding(NAME, "ok", f"{role}: {listed}")
+
+
+def _vary(check: Check, options: Options) -> Check:
+    if options["role"] == STORE:
+        return check
+    return replace(check, about="added" if options["role"].startswith(SHOWN) else "cluster")
+
+
+def _most(what: str) -> Option:
+    return Option("integer", f"the most {what}", above=-1)
+
+
+CHECKS: Mapping[str, Check] = {
+    NAME: Check(
+        "The elections, the changes of the leader and the time without a leader are within the limits.",
+        _judge,
+        ("records", "strikes"),
+        {
+            "role": Option(
+                "word",
+                "store, kube-scheduler, kube-controller-manager, or what a leader among your hosts shows, such as "
+                "shown:role=leader",
+                STORE,
+            ),
+            "during": Option(
+                "word",
+                "count only the timeline, the time of partitions (partition), of any fault (fault) or of the fault "
+                "with this name, all from the first fault on (aftermath), or all",
+                _TIMELINE,
+            ),
+            "campaigns": _most("campaigns; a pre-vote is none"),
+            "preVotes": _most("times that a member begins to ask for pre-votes"),
+            "terms": _most("new terms"),
+            "elected": _most("elections that are won"),
+            "changes": _most("times that another host becomes the leader"),
+            "leaderless": Option("duration", "the most time without a leader, added up"),
+            "longest": Option("duration", "the longest time without a leader"),
+        },
+        about="store",
+        needs=Needs(kinds=None, time="end"),
+        vary=_vary,
+    )
+}

@@ -1,0 +1,1 @@
+"""The commands that start, show, break and stop a cluster that stays up."""

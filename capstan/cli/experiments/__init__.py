@@ -1,0 +1,1 @@
+"""The commands that run, search, judge and explain experiments."""

@@ -1,0 +1,96 @@
+"""Makes a lab from a scenario with own hosts."""
+
+import json
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from capstan.checkers.registry import CHECKS
+from capstan.course.labs.definition import is_source, require_small, source_text
+from capstan.course.labs.mappings import parse_mapping
+from capstan.course.labs.scenarios import fields
+from capstan.course.labs.scenarios.handed_out import needed_by
+from capstan.course.labs.scenarios.preparing import check_names, is_grounded, scenario_problems
+from capstan.scenario import reader
+from capstan.scenario.model import Scenario
+from cluster.base.documents.reader import read_text
+from cluster.base.errors import UsageError
+
+_ALL_POINTS, _SEARCH_RUNS = 100, 100
+_TEXT = """\
+# {title}
+
+Say here what the hosts have to do, which messages they get, and which faults they have to survive.
+Students get this text with a table of the points after it.
+"""
+
+
+class _Beside(dict[str, str]):
+    """The files beside a scenario. Only those that it needs are read, since the folder may be a large one."""
+
+    def __init__(self, folder: Path) -> None:
+        super().__init__()
+        self._folder = folder
+
+    def __contains__(self, name: object) -> bool:
+        with suppress(OSError, ValueError):  # any text of the scenario is tried as a name
+            return isinstance(name, str) and "/" not in name and is_source(name) and (self._folder / name).is_file()
+        return False
+
+    def __missing__(self, name: str) -> str:
+        path = self._folder / name
+        require_small([path.stat().st_size], str(path))
+        text = self[name] = source_text(path.read_bytes(), str(path))
+        return text
+
+
+def files_of_new_lab(paths: Sequence[Path], given: Sequence[str]) -> dict[str, str]:
+    """Returns the texts of the lab's files by their paths in it. Raises UsageError."""
+    scenarios: dict[str, Scenario] = {}
+    reference: dict[str, str] = {}
+    for path in paths:
+        if path.suffix != ".yaml":
+            raise UsageError("a trial's name ends with .yaml", place=str(path), remedy="rename it")
+        scenario, beside = reader.read(read_text(path), str(path), path.parent, CHECKS), _Beside(path.parent)
+        for problem, remedy in scenario_problems(scenario, beside):
+            raise UsageError(problem, place=str(path), remedy=remedy)
+        if not scenario.checks:
+            raise UsageError("it has no `checks`", place=str(path), remedy="state them, such as [linearizable]")
+        for name in needed_by([path.name], beside):
+            if reference.setdefault(name, beside[name]) != beside[name]:
+                raise UsageError(f"two different files are called {name}", place=str(path), remedy="rename one")
+        scenarios[path.name] = scenario
+    require_small([len(text.encode()) for text in reference.values()], str(paths[0]))
+    kinds = list(dict.fromkeys(kind for each in scenarios.values() for kind in each.shape.add))
+    if unknown := set(given).difference(kinds):
+        raise UsageError(f"there are no hosts {min(unknown)!r}", place="--given", remedy=f"some of {', '.join(kinds)}")
+    title = " ".join(next(iter(scenarios.values())).title.split())
+    definition = _definition(title, scenarios, given)
+    fields.read_trials(parse_mapping(definition, "lab.yaml"), "--scenario")
+    files = {"lab.yaml": definition, "README.md": _TEXT.format(title=title)}
+    return files | {f"reference/{name}": text for name, text in reference.items()}
+
+
+def _definition(title: str, scenarios: dict[str, Scenario], given: Sequence[str]) -> str:
+    """Divides 100 points among the checks."""
+    each, extra = divmod(_ALL_POINTS, sum(len(scenario.checks) for scenario in scenarios.values()))
+    trials: list[str] = []
+    rules: list[tuple[bool, str]] = []
+    for file, scenario in scenarios.items():
+        kinds = [kind for kind in scenario.shape.add if kind not in given]
+        trials += [f"- scenario: {_quoted(file)}", "  points:"]
+        for name, check in zip(check_names(scenario), scenario.checks, strict=True):
+            trials.append(f"    {_quoted(name)}: {max(1, each + (len(rules) < extra))}")
+            rules.append((not is_grounded(check, kinds), f"{file.removesuffix('.yaml')}/{name}"))
+        trials += [f"  search: {_SEARCH_RUNS}"] if scenario.nemesis else []
+    requires = min(rules, key=lambda rule: rule[0])[1]
+    head = [f"format: {fields.FORMAT}", f"title: {_quoted(title)}", f"given: [{', '.join(dict.fromkeys(given))}]"]
+    return "\n".join([*head, f"requires: {_quoted(requires)}", "trials:", *trials, ""])
+
+
+def _quoted(text: str) -> str:
+    """Returns the text as YAML, with quotes only where it needs them."""
+    with suppress(UsageError):
+        if parse_mapping(f"{text}: {text}", "") == {text: text}:
+            return text
+    return json.dumps(text, ensure_ascii=False)

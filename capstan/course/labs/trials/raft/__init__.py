@@ -1,0 +1,1 @@
+"""The trials of the labs on Raft: elections, the log, disks, reads, snapshots and changes of members."""

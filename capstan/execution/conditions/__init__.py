@@ -1,0 +1,1 @@
+"""Evaluates a scenario's conditions on the observed cluster, and waits for them."""

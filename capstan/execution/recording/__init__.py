@@ -1,0 +1,1 @@
+"""Observes a run, and writes and loads its folder."""

@@ -1,0 +1,1 @@
+"""The classes `Federation` and `AsyncFederation` of the Python API."""

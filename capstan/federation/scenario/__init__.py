@@ -1,0 +1,1 @@
+"""Reads and checks what a scenario says of a federation."""

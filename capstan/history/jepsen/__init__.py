@@ -1,0 +1,1 @@
+"""Reads and writes Jepsen's histories, and their format EDN."""

@@ -1,0 +1,1 @@
+"""Fault injection. `injector` takes an entry of a timeline to its function in `actions`, and undoes it later."""

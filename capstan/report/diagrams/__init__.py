@@ -1,0 +1,1 @@
+"""The data and the layout of the diagrams on a report's page."""

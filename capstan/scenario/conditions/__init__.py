@@ -1,0 +1,1 @@
+"""The conditions of `await` and `expect` as a scenario writes them."""

@@ -1,0 +1,115 @@
+"""Reads where the Ingresses, HTTPRoutes and webhooks of an application lead."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from capstan.survival.application.model import Application, Ref, Service
+from capstan.survival.application.options import Options
+from cluster.api.meta import Object, dict_or_empty, list_or_empty
+
+STATED = "you have said so"
+WEBHOOK_KINDS = ("ValidatingWebhookConfiguration", "MutatingWebhookConfiguration")
+_OTHER_ROUTES = ("GRPCRoute", "TCPRoute", "TLSRoute", "Route", "VirtualService", "IngressRoute", "HTTPProxy")
+_BACKENDS = ("backendRefs", "to", "destination", "services")
+"""The fields in which those kinds name a Service."""
+
+
+class Route(NamedTuple):
+    """The `field` of the object `owner` sends requests to a port of a Service. A default backend has no `path`."""
+
+    owner: Ref
+    field: str
+    service: Ref
+    port: int | str
+    host: str = ""
+    path: str = ""
+
+    def port_of(self, service: Service) -> Object | None:
+        return next((port for port in service.ports if self.port in (port["port"], port.get("name"))), None)
+
+
+class Webhook(NamedTuple):
+    """The entry at `field` of the configuration `owner`. It is answered by `service`, unless it has a URL."""
+
+    owner: Ref
+    field: str
+    entry: Object
+    service: Ref | None
+
+
+def webhooks_of(application: Application) -> Iterator[Webhook]:
+    for configuration in (obj for kind in WEBHOOK_KINDS for obj in application.objects(kind)):
+        for number, entry in enumerate(map(dict_or_empty, list_or_empty(configuration.get("webhooks")))):
+            named = dict_or_empty(dict_or_empty(entry.get("clientConfig")).get("service"))
+            service = Ref("Service", str(named.get("namespace")), str(named.get("name"))) if named else None
+            yield Webhook(Ref.of(configuration), f"webhooks[{number}]", entry, service)
+
+
+def routes_of(application: Application, namespace: str | None = None) -> Iterator[Route]:
+    for ingress in application.objects("Ingress", namespace):
+        yield from _of_ingress(Ref.of(ingress), ingress["spec"])
+    for route in application.objects("HTTPRoute", namespace):
+        yield from _of_http_route(Ref.of(route), dict_or_empty(route.get("spec")))
+
+
+def entrances_of(application: Application, options: Options) -> dict[Ref, str]:
+    """Returns the Services that the manifests or the user have made entrances, each with the reason."""
+    routes = [*other_ways_in(application), *((route.service, route.owner) for route in routes_of(application))]
+    routed = {service: application.title_of(owner) for service, owner in routes}
+    found = {}
+    for ref, service in application.services.items():
+        stated = options.stated(ref).is_entrance
+        if stated is False:
+            continue
+        if ref in routed:
+            found[ref] = f"{routed[ref]} leads to it"
+        elif service.spec["type"] in ("LoadBalancer", "NodePort") and not service.serves_metrics:
+            found[ref] = f"it has the type {service.spec['type']}"
+        elif stated:
+            found[ref] = STATED
+    return found
+
+
+def other_ways_in(application: Application) -> Iterator[tuple[Ref, Ref]]:
+    """Yields each Service that a route of another kind leads to, with that route. No run acts on these."""
+    routes = (*application.set_aside, *(manifest.object for manifest in application.manifests.values()))
+    for route in (obj for obj in routes if obj["kind"] in _OTHER_ROUTES):
+        owner, spec = Ref.of(route), dict_or_empty(route.get("spec"))
+        if spec.get("gateways") == ["mesh"] or (owner.kind == "VirtualService" and not spec.get("gateways")):
+            continue  # it steers calls within the cluster
+        for name in _backend_names(spec):
+            service, _, rest = name.partition(".")
+            yield Ref("Service", rest.partition(".")[0] or owner.namespace, service), owner
+
+
+def _backend_names(part: object, key: str = "") -> Iterator[str]:
+    if isinstance(part, list):
+        yield from (name for item in part for name in _backend_names(item, key))
+    elif isinstance(part, dict) and key in _BACKENDS:
+        yield str(part.get("name") or part.get("host"))
+    elif isinstance(part, dict):
+        yield from (name for inner, item in part.items() for name in _backend_names(item, inner))
+
+
+def _of_ingress(owner: Ref, spec: Object) -> Iterator[Route]:
+    backends = [("spec.defaultBackend", spec.get("defaultBackend") or {}, "", "")]
+    for rule_number, rule in enumerate(spec.get("rules") or ()):
+        for number, entry in enumerate((rule.get("http") or {}).get("paths") or ()):
+            field = f"spec.rules[{rule_number}].http.paths[{number}].backend"
+            backends.append((field, entry["backend"], rule.get("host", ""), entry.get("path") or "/"))
+    for field, backend, host, path in backends:
+        if service := backend.get("service"):
+            port = service["port"].get("number") or service["port"].get("name")
+            yield Route(owner, field, Ref("Service", owner.namespace, service["name"]), port, host, path)
+
+
+def _of_http_route(owner: Ref, spec: Object) -> Iterator[Route]:
+    """No schema has checked a route, so any field may have any type."""
+    host = str(next(iter(list_or_empty(spec.get("hostnames"))), ""))
+    for number, rule in enumerate(map(dict_or_empty, list_or_empty(spec.get("rules")))):
+        match = dict_or_empty(next(iter(list_or_empty(rule.get("matches"))), None))
+        path = str(dict_or_empty(match.get("path")).get("value", "/"))
+        for backend in map(dict_or_empty, list_or_empty(rule.get("backendRefs"))):
+            if backend.get("kind", "Service") == "Service" and isinstance(backend.get("port"), int):
+                service = Ref("Service", str(backend.get("namespace", owner.namespace)), str(backend.get("name")))
+                yield Route(owner, f"spec.rules[{number}].backendRefs", service, backend["port"], host, path)

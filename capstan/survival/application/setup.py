@@ -1,0 +1,149 @@
+"""What all trials of one application have in common."""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import NamedTuple
+
+from capstan.survival.application.model import Application, Ref, Service, Workload, closure, is_for_metrics
+from capstan.survival.application.options import Options
+from capstan.survival.application.request_kinds import Question
+from capstan.survival.application.routes import entrances_of
+from capstan.survival.application.staging import Stage
+from capstan.survival.application.vendoring import vendored_in
+from cluster.api.meta import Object
+
+LAG = 1.0
+"""Seconds after which kube-proxy learns that a pod goes or comes. Kubernetes' own rewrites its rules at most once a
+second, while Capstan's takes milliseconds, and would hide a program that stops too early."""
+_MOST_LAYERS = 4
+
+
+class Server(NamedTuple):
+    """The container of a workload that gets the clients' requests, and its port."""
+
+    container: Object
+    port: int | str
+
+
+@dataclass(frozen=True)
+class Setup:
+    """`questions` says how each Service is asked, and `calls` to which workloads each one has connected.
+    `start_times` has the seconds that each workload needed in the run without faults until it answered."""
+
+    application: Application
+    stage: Stage
+    options: Options
+    questions: Mapping[Ref, Question] = field(default_factory=dict)
+    calls: Mapping[Ref, frozenset[Ref]] = field(default_factory=dict)
+    start_times: Mapping[Ref, float] = field(default_factory=dict)
+
+    @cached_property
+    def start_time(self) -> float:
+        return max((self.start_times.get(ref, 0.0) for ref in self.application.workloads), default=0.0)
+
+    @property
+    def is_real(self) -> bool:
+        return self.options.world == "proc"
+
+    @property
+    def is_running(self) -> bool:
+        """Whether the trials take place in a cluster that is up, and not each in one of its own."""
+        return not self.stage.file
+
+    @cached_property
+    def needs(self) -> dict[Ref, tuple[Ref, ...]]:
+        """The workloads on which the answers of each asked Service may depend, its own first."""
+        services = self.application.services
+        return {ref: tuple(closure(services[ref].workloads, self.calls)) for ref in self.questions}
+
+    @cached_property
+    def workloads(self) -> list[Workload]:
+        """The workloads on which some asked Service depends. What happens to any other would not be seen."""
+        needed = {ref for refs in self.needs.values() for ref in refs}
+        return [workload for ref, workload in self.application.workloads.items() if ref in needed]
+
+    @cached_property
+    def entrances(self) -> dict[Ref, str]:
+        return entrances_of(self.application, self.options)
+
+    @cached_property
+    def vendored(self) -> frozenset[Ref]:
+        return vendored_in(self.application, self.entrances)
+
+    def asked_services(self, workload: Ref) -> list[Service]:
+        return [service for service in self.application.services_of(workload) if service.ref in self.questions]
+
+    def pods_beside(self, workload: Workload) -> int:
+        """Returns the most pods that any of its Services has, including its own."""
+        services, workloads = self.asked_services(workload.ref), self.application.workloads
+        counts = (sum(workloads[ref].replicas for ref in service.workloads) for service in services)
+        return max(counts, default=workload.replicas)
+
+    def server_of(self, workload: Workload) -> Server:
+        targets: list[tuple[bool, bool, int, int | str]] = []
+        for service in self.application.services_of(workload.ref):
+            question = self.questions.get(service.ref)
+            for port in service.ports:
+                is_asked = question is not None and question.port == port["port"]
+                targets.append((not is_asked, is_for_metrics(port), len(targets), port["targetPort"]))
+        ports = [ranked[-1] for ranked in sorted(targets)]
+        for target in ports:
+            if container := workload.container_at(target):
+                return Server(container, target)
+        return Server(workload.containers[0], next(iter(ports), 0))
+
+    def has_local_clients(self, service: Service) -> bool:
+        """Returns whether its clients run on the nodes, since each node has to ask a pod of its own."""
+        return service.is_local and all(ref.kind == "DaemonSet" for ref in service.workloads)
+
+    def has_keeping_clients(self, service: Service) -> bool:
+        """Returns whether clients that keep their connections run beside its others. No simulated program could tell
+        them to close, so there they run only if the user has asked for them."""
+        is_wanted = self.options.stated(service.ref).keeps_alive
+        if is_wanted is None:
+            is_wanted = self.is_real and not service.is_local
+        return is_wanted and self.questions[service.ref].protocol == "http"
+
+    def callers(self, called: Iterable[Ref]) -> list[Workload]:
+        if not self.calls:
+            return []
+        wanted = set(called)
+        return [workload for workload in self.workloads if wanted & self.calls.get(workload.ref, frozenset())]
+
+    def room_of(self, workload: Ref) -> Ref | None:
+        """Returns what limits the pods of this workload together with others: its quota, or described nodes."""
+        if nodes := self.application.objects("Node"):
+            return Ref.of(nodes[0])
+        return next(map(Ref.of, self.application.objects("ResourceQuota", workload.namespace)), None)
+
+    def layers(self, workloads: Iterable[Workload], *, needs_room: bool = False) -> list[list[Workload]]:
+        """Returns groups that can be struck together, because none of a group calls another of it, or stands in for
+        another behind one Service. With `needs_room`, none can take room from another or free it.
+
+        Workloads that are four calls apart share a group, so the number of runs does not grow with the application."""
+        groups: dict[tuple[int, int], list[Workload]] = {}
+        taken: set[tuple[int, int, Ref]] = set()
+        for workload in workloads:
+            height, turn = self._heights[workload.ref] % _MOST_LAYERS, 0
+            shared = [service.ref for service in self.asked_services(workload.ref)]
+            if needs_room and (room := self.room_of(workload.ref)):
+                shared.append(room)
+            while any((height, turn, ref) in taken for ref in shared):
+                turn += 1
+            taken.update((height, turn, ref) for ref in shared)
+            groups.setdefault((height, turn), []).append(workload)
+        return [group for _, group in sorted(groups.items())]
+
+    @cached_property
+    def _heights(self) -> dict[Ref, int]:
+        """The length of the longest chain of calls from each workload."""
+        heights: dict[Ref, int] = {}
+        waiting = list(self.application.workloads)
+        while waiting:
+            ready = [ref for ref in waiting if self.calls.get(ref, frozenset()) <= heights.keys()]
+            for ref in ready or waiting[:1]:  # a circle is cut at its first workload
+                below = [heights[called] for called in self.calls.get(ref, ()) if called in heights]
+                heights[ref] = max(below, default=-1) + 1
+            waiting = [ref for ref in waiting if ref not in heights]
+        return heights

@@ -1,0 +1,46 @@
+"""Turns the answer of `cap -f` into JSON data. docs/reference/cap.md describes its fields."""
+
+from collections.abc import Mapping
+from dataclasses import fields, is_dataclass
+from typing import Any
+
+from capstan.survival.cuts import sentences
+from capstan.survival.cuts.result import Answer
+
+FORMAT = 1
+"""The number changes only when a field goes away or gets another meaning."""
+
+
+def to_data(answer: Answer) -> dict[str, Any]:
+    return {
+        "format": FORMAT,
+        "status": answer.status,
+        "summary": sentences.summary(answer),
+        "world": answer.world,
+        "seed": answer.seed,
+        "timesConverted": answer.is_shortened,
+        "workers": _plain(answer.workers),
+        "needs": _plain(answer.needs),
+        "cuts": _plain(answer.cuts),
+        "untried": dict(answer.untried),
+        "untriedChanges": dict(answer.untried_changes),
+        "idleJobs": list(answer.idle_jobs),
+        "unanswered": list(answer.unanswered),
+        "unread": [{"name": part.name, "reason": part.reason, "remedy": part.remedy} for part in answer.unread],
+        "limits": sentences.limits(answer),
+        "notes": list(answer.notes),
+        "filesWithSecrets": sorted({*answer.files_with_secrets, *answer.files_with_literals}),
+    }
+
+
+def _plain(value: Any) -> Any:
+    if is_dataclass(value):
+        return {_camel_case(each.name): _plain(getattr(value, each.name)) for each in fields(value)}
+    if isinstance(value, Mapping):
+        return {key: _plain(inner) for key, inner in value.items()}
+    return list(map(_plain, value)) if isinstance(value, tuple) else value
+
+
+def _camel_case(name: str) -> str:
+    first, *others = name.split("_")
+    return first + "".join(map(str.capitalize, others))

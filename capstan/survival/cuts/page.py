@@ -1,0 +1,88 @@
+"""Renders the answer of `cap -f` as one HTML page, with a picture of both sides of each cut. It has no script."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from capstan.report import templates
+from capstan.survival.cuts import sentences
+from capstan.survival.cuts.result import MINORITY, Answer, Availability, CutResult, Fate
+from cluster.base.printable import printable
+
+_TONES = {0: "holds", 1: "violated", 2: "unknown"}
+
+
+@dataclass(frozen=True, slots=True)
+class _Bar:
+    """A stretch of a lane, in percent of its width. Its lower `filled` percent have the colour `tone`."""
+
+    left: float
+    width: float
+    tone: str
+    text: str
+    title: str
+    filled: float = 100.0
+
+
+class _Picture:
+    """The lanes of one cut, on one axis from its beginning to the end of its way back."""
+
+    def __init__(self, cut: CutResult) -> None:
+        self._cut = cut
+        ends = (got.phases[-1].until for side in cut.sides.values() for got in side.services.values())
+        back = cut.way_back.seconds if cut.way_back else None
+        self._end = max([cut.seconds + (back or 0.0) + 10.0, *ends])
+        self.healed = self.x(cut.seconds)
+
+    def x(self, seconds: float) -> float:
+        return round(100 * min(seconds, self._end) / self._end, 2)
+
+    def ticks(self) -> list[tuple[float, str]]:
+        step = next((step for step in (10, 30, 60, 120, 300) if self._end / step <= 10), 600)
+        times = range(0, int(0.97 * self._end), step)
+        return [(self.x(time), f"{time // 60}:{time % 60:02}") for time in times]
+
+    def lanes(self, side: str) -> Iterator[tuple[str, list[_Bar]]]:
+        for name, got in self._cut.sides[side].services.items():
+            yield f"Service {name}", list(self._requests(got))
+        for title, fate in self._cut.workloads.items():
+            if bars := list(self._old_pods(fate) if side == MINORITY else self._new_pods(fate)):
+                yield title, bars
+
+    def _requests(self, got: Availability) -> Iterator[_Bar]:
+        for phase in got.phases:
+            share = sentences.percent(phase.share)
+            yield self._bar(phase.since, phase.until, "answered", share, 100 * phase.share)
+
+    def _old_pods(self, fate: Fate) -> Iterator[_Bar]:
+        if not fate.pods_behind:
+            return
+        if fate.evicted_after is None:
+            yield self._bar(0.0, self._end, "pod", "not evicted")
+            return
+        yield self._bar(0.0, fate.evicted_after, "pod", f"{fate.pods_behind} of {len(fate.nodes)} pods")
+        twice = fate.twice
+        yield self._bar(fate.evicted_after, twice.since if twice else self._cut.seconds, "waits", "evicted")
+        if twice:
+            yield self._bar(twice.since, twice.until or self._end, "twice", "runs on")
+
+    def _new_pods(self, fate: Fate) -> Iterator[_Bar]:
+        if fate.replaced_after is not None:
+            yield self._bar(fate.replaced_after, self._end, "pod", "replacement")
+        elif fate.evicted_after is not None:
+            yield self._bar(fate.evicted_after, self._cut.seconds, "waits", fate.reaction.replace("-", " "))
+
+    def _bar(self, since: float, until: float, tone: str, text: str, filled: float = 100.0) -> _Bar:
+        width = round(self.x(until) - self.x(since), 2)
+        title = f"{text}, from {since:.0f} s to {until:.0f} s"
+        return _Bar(self.x(since), width, tone, text if width > 0.8 * len(text) else "", title, round(filled, 1))
+
+
+def render(answer: Answer) -> str:
+    values = {
+        "css": templates.style(),
+        "answer": answer,
+        "tone": _TONES[answer.status],
+        "say": sentences,
+        "picture_of": _Picture,
+    }
+    return printable(templates.of_package("capstan.survival.report.formats", "cuts.html.j2").render(values))

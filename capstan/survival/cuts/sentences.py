@@ -1,0 +1,381 @@
+"""Words the answer of `cap -f`. Workloads that fare alike share a sentence."""
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from capstan.survival.cuts.plan import KINDS
+from capstan.survival.cuts.result import CHANGES, MAJORITY, MINORITY, Answer, Availability, CutResult, Fate, Side
+from capstan.survival.phrases import by_key, distinct
+from cluster.base.wording import listed
+
+SIDE_NAMES = {MAJORITY: "Majority", MINORITY: "Behind the cut"}
+_CHANGE_NAMES = {"scaling": "Scaling", "rollout": "A rollout", "autoscaler": "An autoscaler"}
+_OUTCOMES = {
+    "works": "works for {}",
+    "stalls": "stalls for {}",
+    "refused": "cannot be begun for {}",
+    "blind": "does not see the load of {}",
+    "never": "fails for {} even without a cut",
+    "unknown": "is unknown for {}",
+}
+_REACTIONS = {
+    "tolerates": "It leaves the pods of {} there, which still tolerate a lost node.",
+    "not-evicted": "It evicts no pod of {}.",
+    "waits-for-pod": "It starts no new pod of {} before the old one is known to have stopped.",
+    "waits-for-disk": "The new pod of {} waits for a disk that cannot move.",
+    "waits-for-node": "No node fits the new pod of {}.",
+    "not-replaced": "No working pod replaces that of {}.",
+}
+_RACE = "real Kubernetes can evict pods through a race"
+"""That race struck each real cut from all masters (docs/reference/evidence.md). Capstan's controller lacks it."""
+_SO_FAR = "for all {length} of a cut that ended before Kubernetes had finished reacting"
+_LOSSES = {
+    "for good": "{names} even after the cut heals",
+    "down": "{names} until the cut heals",
+    "down so far": "{names} " + _SO_FAR,
+    "partly": "a part of the requests to {names} until the cut heals",
+    "partly so far": "a part of the requests to {names} " + _SO_FAR,
+    "recovers": "{names} for up to {silence}",
+}
+"""The worst comes first."""
+
+
+def duration(seconds: float) -> str:
+    if seconds < 120:
+        return f"{max(1, round(seconds))} s"
+    return f"{round(seconds / 60, 1):g} min"
+
+
+def percent(share: float) -> str:
+    """Only all is 100%, and only none is 0%."""
+    return f"{share:.0%}" if share in (0, 1) else f"{min(99, max(1, round(100 * share)))}%"
+
+
+def _verb(names: Sequence[str], one: str, several: str) -> str:
+    return f"{listed(names)} {one if len(names) == 1 else several}"
+
+
+# ── the first lines ──────────────────────────────────────────────────────────────────────────────────────────
+
+
+def summary(answer: Answer) -> list[str]:
+    """Returns what the application gives up, in the worst of the cuts."""
+    if not answer.made:
+        return ["It is unknown what the application gives up in a partition, because no cut could be made."]
+    if not answer.has_met_pods:
+        return ["It is unknown what the application gives up in a partition, because no pod lay behind a cut."]
+    said = [*_given_up(answer), *_behind_the_cuts(answer), *_doubles(answer), _worst_way_back(answer)]
+    if not answer.is_complete:
+        said.append("This answer is incomplete, as its last lines say.")
+    return said
+
+
+def _given_up(answer: Answer) -> Iterator[str]:
+    served = [(cut, name, got) for cut in answer.made for name, got in cut.serving_side.services.items()]
+    lost = [(cut, name, got) for cut, name, got in served if answer.is_lost(name, got)]
+    if lost:
+        yield f"In a partition, the application gives up {', and '.join(_losses(answer, lost))}."
+    else:
+        yield _nothing_lost(answer, is_served=bool(served))
+    names = {name for _, name, _ in lost}
+    yield from _dependants(names, answer.needs)
+    yield from _degraded([(name, got) for _, name, got in served if got.outcome == "recovers" and name not in names])
+    if unmet := distinct(fate.name for fate in answer.unmet):
+        yield f"No pod of {listed(unmet)} was cut off from the other workers, so it is unknown what that would cost."
+
+
+def _nothing_lost(answer: Answer, *, is_served: bool) -> str:
+    behind = [pair for cut in answer.made for pair in cut.sides[MINORITY].services.items()]
+    if not is_served:
+        if behind:
+            return "No Service was asked in the majority, because only the nodes behind the cut had its pods."
+        return "No Service was asked, so this answer is about the application's pods alone."
+    is_general = answer.has_parted_workers and not answer.unmet and not answer.unanswered
+    where = "In a partition" if is_general else "In the cuts that were made"
+    exception = ", except behind the cut" if any(answer.is_lost(name, got) for name, got in behind) else ""
+    return f"{where}, the application gives up no Service{exception}."
+
+
+def _losses(answer: Answer, lost: Sequence[tuple[CutResult, str, Availability]]) -> Iterator[str]:
+    """Yields a clause for each kind of loss. A Service stands only in its worst one."""
+    kinds = by_key((_kind_of_loss(answer, *each), each) for each in lost)
+    said: set[str] = set()
+    for kind, clause in _LOSSES.items():
+        if alike := [(cut, name, got) for cut, name, got in kinds.get(kind, ()) if name not in said]:
+            names = distinct(name for _, name, _ in alike)
+            said.update(names)
+            length = duration(max(cut.seconds for cut, _, _ in alike))
+            silence = duration(max(got.longest_silence for _, _, got in alike))
+            yield clause.format(names=listed(names), length=length, silence=silence)
+
+
+def _kind_of_loss(answer: Answer, cut: CutResult, service: str, got: Availability) -> str:
+    if got.outcome == "recovers":
+        return got.outcome
+    if cut.way_back and cut.way_back.requests is None and not got.phases[-1].share:
+        return "for good"
+    return f"{got.outcome} so far" if answer.is_cut_short(cut, service) else got.outcome
+
+
+def _dependants(lost: set[str], needs: Mapping[str, Sequence[str]]) -> Iterator[str]:
+    if callers := _callers_of(lost, needs):
+        called = distinct(service for name in callers for service in needs[name])
+        needed = listed([service for service in called if service in lost])
+        yield f"{_verb(callers, 'depends', 'depend')} on {needed}, and may fail meanwhile too."
+
+
+def _degraded(recovered: Sequence[tuple[str, Availability]]) -> Iterator[str]:
+    if recovered:
+        share = percent(1 - min(_least_share(got) for _, got in recovered))
+        longest = duration(max(got.answers_from or 0.0 for _, got in recovered))
+        losing = _verb(distinct(name for name, _ in recovered), "loses", "lose")
+        yield f"In the first {longest}, {losing} up to {share} of the requests."
+
+
+def _callers_of(called: set[str], needs: Mapping[str, Sequence[str]]) -> list[str]:
+    """Returns the other Services that call one of these, also by way of a third."""
+    callers = by_key((needed, name) for name, own in needs.items() for needed in own)
+    known, waiting = set(called), list(called)
+    while waiting:
+        new = [name for name in callers.get(waiting.pop(), ()) if name not in known]
+        known.update(new)
+        waiting += new
+    return sorted(known - called)
+
+
+def _least_share(got: Availability) -> float:
+    """Returns the lowest share until it answered all requests again."""
+    return min(phase.share for phase in got.phases if phase.since < (got.answers_from or 0.0))
+
+
+def _behind_the_cuts(answer: Answer) -> Iterator[str]:
+    sides = [cut.sides[MINORITY] for cut in answer.made]
+    asked = (pair for side in sides for pair in side.services.items())
+    failing = distinct(name for name, got in asked if got.final_share < 1)
+    is_frozen = all(map(_is_frozen, sides))
+    if failing and is_frozen:
+        yield f"Behind a cut, nothing can be changed, and requests to {listed(failing)} keep failing."
+    elif failing:
+        yield f"Behind a cut, requests to {listed(failing)} keep failing."
+    elif is_frozen:
+        yield "Behind a cut, nothing can be changed."
+
+
+def _is_frozen(side: Side) -> bool:
+    outcomes = {outcome for own in side.changes.values() for outcome in own.values()}
+    return "refused" in outcomes and outcomes <= {"refused", "blind", "never"}
+
+
+def _doubles(answer: Answer) -> Iterator[str]:
+    doubled = [fate for cut in answer.made for fate in cut.doubled]
+    names = distinct(fate.name for fate in doubled)
+    if doubled:
+        since = duration(min(fate.twice.since for fate in doubled if fate.twice))
+        yield f"After {since}, {_verb(names, 'runs', 'run')} twice: behind the cut, and as a replacement."
+    unseen = [*answer.undecided, *(fate for fate in answer.unmet if fate.runs_once)]
+    if unknown := distinct([*(fate.name for fate in unseen if not fate.twice), *answer.idle_jobs]):
+        yield f"It is unknown whether {listed(unknown)} would run twice."
+    elif not doubled:
+        yield _no_doubles(answer)
+
+
+def _no_doubles(answer: Answer) -> str:
+    if all(cut.kind != "masters" for cut in answer.made):
+        return "No singleton or Job runs twice."
+    if answer.has_parted_workers:
+        return f"No singleton or Job ran twice, but in the cut from all masters {_RACE}."
+    return f"No singleton or Job ran twice, but the only cut evicted nothing here, and {_RACE}."
+
+
+def _worst_way_back(answer: Answer) -> str:
+    times = [cut.way_back.seconds for cut in answer.made if cut.way_back]
+    if None in times:
+        return "After the healing, the application does not always come back by itself."
+    longest = duration(max(filter(None, times), default=0.0))
+    if answer.is_shortened:
+        return f"After the healing, all is back within {longest}, and Kubernetes' back-offs can add a minute."
+    if silent := distinct(name for cut in answer.made for name in _silences_after(cut, cut.serving_side)):
+        return f"After the healing, all is back within {longest}, but {listed(silent)} can fall silent on the way."
+    return f"After the healing, all is back within {longest}."
+
+
+# ── one cut ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def heading(cut: CutResult) -> str:
+    length = duration(cut.seconds)
+    if cut.kind == "masters":
+        return f"The workers are cut off from all masters for {length}"
+    if cut.kind == "minority":
+        return f"One of three masters is cut off with {cut.victim} for {length}"
+    return f"A {cut.kind}, {cut.victim}, is cut off for {length}"
+
+
+def pods_behind(cut: CutResult) -> str:
+    behind = [fate.name for fate in cut.workloads.values() if fate.pods_behind]
+    others = [fate.name for fate in cut.workloads.values() if not fate.pods_behind]
+    if not behind:
+        return "No pod lies behind this cut."
+    if not others:
+        return "Every workload has a pod there."
+    return f"It has pods of {listed(behind)}, and none of {listed(others)}."
+
+
+def rows(cut: CutResult) -> dict[str, str]:
+    """Returns all that is said of a cut, by the labels of its lines."""
+    if cut.problem:
+        return {"Unknown": f"{cut.problem}."}
+    names = {title: fate.name for title, fate in cut.workloads.items()}
+    found = {SIDE_NAMES[name]: [*_services(side), *_changes(side, names)] for name, side in cut.sides.items()}
+    if cut.changes_seconds > cut.seconds and cut.sides[MAJORITY].changes:
+        longest = duration(cut.changes_seconds)
+        found[SIDE_NAMES[MAJORITY]].append(f"Changes were tried in longer cuts, of up to {longest}.")
+    found |= {"Kubernetes": list(_reactions(cut)), "Twice": list(_twice(cut)), "Way back": [_way_back(cut)]}
+    return {label: " ".join(said) for label, said in found.items() if said}
+
+
+def _services(side: Side) -> Iterator[str]:
+    for (outcome, _), names in by_key((_likeness(got), name) for name, got in side.services.items()).items():
+        alike = [side.services[name] for name in names]
+        answers = _verb(names, "answers", "answer")
+        if outcome == "answers":
+            yield f"{answers} every request."
+        elif outcome == "partly":
+            yield f"{answers} only {percent(alike[0].final_share)} of the requests."
+        elif outcome == "down":
+            yield f"{_verb(names, 'does', 'do')} not answer."
+        else:
+            since, least = duration(max(got.answers_from or 0.0 for got in alike)), _least_share(alike[0])
+            if least:
+                yield f"{answers} {percent(least)} of the requests, and all after {since}."
+            else:
+                yield f"{answers} again after {since}."
+
+
+def _likeness(got: Availability) -> tuple[str, object]:
+    if got.outcome == "recovers":
+        return got.outcome, (round(_least_share(got), 1), (got.answers_from or 0.0) > 120)
+    return got.outcome, percent(got.final_share)
+
+
+def _changes(side: Side, names: Mapping[str, str]) -> Iterator[str]:
+    if _is_frozen(side):
+        is_blind = any("blind" in own.values() for own in side.changes.values())
+        yield "Nothing can be changed, and no autoscaler sees this load." if is_blind else "Nothing can be changed."
+        return
+    outcomes = {outcome for own in side.changes.values() for outcome in own.values()}
+    if outcomes == {"stalls"}:
+        yield "Changes are accepted, but none finishes."
+        return
+    if outcomes == {"works"}:
+        yield "Every change that was tried works."
+        return
+    for change in CHANGES:
+        pairs = ((own[change], names.get(title, title)) for title, own in side.changes.items() if change in own)
+        if clauses := [_OUTCOMES[outcome].format(listed(own)) for outcome, own in by_key(pairs).items()]:
+            yield f"{_CHANGE_NAMES[change]} {', and '.join(clauses)}."
+
+
+def _reactions(cut: CutResult) -> Iterator[str]:
+    if cut.nodes_lost_after is None:
+        yield "It does not notice the cut in this time."
+        return
+    fates = by_key((fate.reaction, fate) for fate in cut.workloads.values() if fate.pods_behind)
+    evictions = [fate.evicted_after for fate in cut.workloads.values() if fate.evicted_after is not None]
+    noticed = f"It notices the cut after {duration(cut.nodes_lost_after)}"
+    if cut.kind == "masters" and not evictions:
+        yield f"{noticed}, and evicts nothing here, because all nodes are lost, but {_RACE}."
+        return
+    yield f"{noticed}, and evicts pods after {duration(min(evictions))}." if evictions else f"{noticed}."
+    if replaced := fates.pop("replaced", None):
+        yield f"It replaces those of {_names(replaced)}."
+    for reaction, alike in fates.items():
+        yield _REACTIONS[reaction].format(_names(alike))
+    if unfinished := [fate for fate in cut.workloads.values() if fate.is_cut_short]:
+        yield f"The cut ends before it has finished with {_names(unfinished)}."
+
+
+def _names(fates: Sequence[Fate]) -> str:
+    return listed([fate.name for fate in fates])
+
+
+def _twice(cut: CutResult) -> Iterator[str]:
+    if spans := [fate.twice for fate in cut.doubled if fate.twice]:
+        running = _verb([fate.name for fate in cut.doubled], "runs", "run")
+        since, ends = duration(min(span.since for span in spans)), [span.until for span in spans]
+        last = max(filter(None, ends), default=0.0)
+        if None in ends:
+            yield f"{running} twice after {since}, and the old pod outlives the run."
+        elif last < cut.seconds:  # a Job's pod can finish behind the cut
+            yield f"{running} twice after {since}, until the old pod ends {duration(last)} into the cut."
+        else:
+            yield f"{running} twice after {since}, until {duration(last - cut.seconds)} after the healing."
+    if surplus := [fate for fate in cut.workloads.values() if fate.twice and not fate.runs_once]:
+        yield f"Old pods of {_names(surplus)} run on beside their replacements."
+
+
+def _silences_after(cut: CutResult, side: Side) -> dict[str, float]:
+    """Returns the longest time without an answer of each Service that fell silent only after the healing."""
+    found: dict[str, float] = {}
+    for name, got in side.services.items():
+        later = [phase for phase in got.phases if phase.since >= cut.seconds and not phase.share]
+        if later and got.final_share:
+            found[name] = max(phase.until - phase.since for phase in later)
+    return found
+
+
+def _way_back(cut: CutResult) -> str:
+    back = cut.way_back
+    assert back is not None
+    if back.seconds is None:
+        parts = {"nodes": back.nodes, "pods": back.pods, "answers": back.requests}
+        missing = listed([name for name, seconds in parts.items() if seconds is None])
+        return f"Some {missing} were still missing when the run ended."
+    others = [side for side in cut.sides.values() if side is not cut.serving_side]
+    for side in (cut.serving_side, *others):
+        if silences := _silences_after(cut, side):
+            silent, longest = _verb(list(silences), "does", "do"), duration(max(silences.values()))
+            where = "" if side is cut.serving_side else " on the side that was cut off"
+            return f"It takes {duration(back.seconds)}, in which {silent} not answer for {longest}{where}."
+    if back.requests:
+        return f"It takes {duration(back.seconds)}, and the last request fails after {duration(back.requests)}."
+    if not any(side.services for side in cut.sides.values()):
+        return f"It takes {duration(back.seconds)}."
+    return f"It takes {duration(back.seconds)}, and no request fails."
+
+
+# ── what the answer does not know ────────────────────────────────────────────────────────────────────────────
+
+
+def gaps(answer: Answer) -> Iterator[str]:
+    """Yields a sentence for each part of the question that has no answer."""
+    for part in answer.unread:
+        yield f"Not read: {part.title}: {part.reason}."
+    if answer.unanswered:
+        yield f"Left out, because they did not work even without a cut: {listed(answer.unanswered)}."
+    if answer.idle_jobs:
+        yield f"Not at work when a cut began: {listed(answer.idle_jobs)}."
+    if undecided := answer.undecided:
+        yield f"No cut lasted until the pod of {_names(undecided)} was evicted and replaced. Raise --seconds."
+    for why, titles in by_key((why, title) for title, why in answer.untried_changes.items()).items():
+        yield f"Not tried, because {why}: {listed(titles)}."
+    for kind, why in answer.untried.items():
+        yield f"Not tried, because {why}: {KINDS[kind]}."
+    for kind, cuts in by_key((cut.kind, cut) for cut in answer.made).items():
+        fates = [pair for cut in cuts for pair in cut.workloads.items()]
+        struck = {title for title, fate in fates if fate.pods_behind}
+        if missed := distinct(fate.name for title, fate in fates if title not in struck):
+            yield f"No cut `{kind}` had a pod of {listed(missed)} behind it. Choose its worker with --victim."
+
+
+def limits(answer: Answer) -> list[str]:
+    if answer.world == "sim":
+        said = [
+            "The pods were simulated, so this judges routing and placement, and never the consistency of your data."
+        ]
+    else:
+        said = ["The containers were real, but only their answers were counted, never the consistency of your data."]
+    if answer.is_shortened:
+        said.append("Kubernetes' long waits were shortened and converted back. With --seconds they take their time.")
+    if answer.files_with_secrets:
+        said.append(f"These files contain secret values, so do not publish them: {listed(answer.files_with_secrets)}.")
+    return said

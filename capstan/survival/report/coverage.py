@@ -1,0 +1,87 @@
+"""Says what the trials have covered, and why a fault or a workload was left out."""
+
+from collections.abc import Collection, Mapping
+
+from capstan.survival.application.custom_kinds import is_operated
+from capstan.survival.application.model import BATCH_KINDS, Ref
+from capstan.survival.application.setup import Setup
+from capstan.survival.causes.first_run import FirstRun
+from capstan.survival.trials import grounds
+from capstan.survival.trials.cells import Cell
+from capstan.survival.trials.observation import JUDGE
+
+ASSUMED = (
+    "The simulator runs no programs, so a cell shows only what happened to that Service's own pods. Each Service got "
+    "requests, even if yours gets none. Init containers and hooks took no time, unless they sleep."
+)
+_ASSUMED_WITHOUT_SERVICES = (
+    "The simulator runs no programs, so it shows where pods run, and not whether they do their work."
+)
+NO_SERVICE = "there is no Service to ask"
+
+
+def assumed_of_programs(setup: Setup) -> str:
+    if setup.is_real:
+        return ""
+    return ASSUMED if setup.questions else _ASSUMED_WITHOUT_SERVICES
+
+
+def ways_of_asking(setup: Setup) -> dict[str, str]:
+    ways = {setup.application.services[ref].name: str(question) for ref, question in setup.questions.items()}
+    if setup.options.judge is not None:
+        ways[JUDGE] = "its own command"  # which may have a token among its arguments
+    return ways
+
+
+def untried_faults(table: Mapping[str, Mapping[str, Cell]], obstacles: Mapping[str, str]) -> dict[str, str]:
+    untried = {}
+    for name, row in table.items():
+        if name in obstacles:
+            untried[name] = obstacles[name]
+        elif set(row.values()) == {Cell()}:
+            untried[name] = "no pod looked up a name" if name == "dns" else "it met nothing"
+    return untried
+
+
+def workloads_of(first: FirstRun, daemons: Collection[Ref] = (), *, has_rows: bool = True) -> dict[str, str]:
+    """Returns every object that makes pods, each with why no fault was aimed at it, or with "".
+
+    The `daemons` were judged by their nodes. Unless the table `has_rows`, no fault was judged by requests."""
+    application, tried = first.reading.application, {workload.ref for workload in first.setup.workloads}
+    accounts = {}
+    for ref, _ in application.templates():
+        if ref in daemons:
+            why = ""
+        elif ref in tried:
+            why = "no fault that was tried is for it" if daemons and not has_rows else ""
+        elif ref in first.reading.unstarted:
+            why = "it did not start"
+        elif ref.kind == "DaemonSet" and ref in application.workloads:
+            why = "no fault that was tried is for it"  # it needs no Service to be judged
+        elif ref in application.workloads:
+            why = "no Service that was asked leads to it"
+        elif ref.kind in (*BATCH_KINDS, "Pod"):
+            why = "it is meant to end"
+        else:
+            why = "it has no replicas"
+        accounts[application.title_of(ref)] = why
+    for obj in filter(is_operated, application.set_aside):
+        accounts[application.title_of(Ref.of(obj))] = "only its operator can make its pods"
+    return accounts
+
+
+def notes_on(setup: Setup) -> list[str]:
+    notes = []
+    if setup.is_real and any(setup.has_keeping_clients(setup.application.services[ref]) for ref in setup.questions):
+        notes.append("While pods were replaced, clients that keep their connections ran beside the others.")
+    if not setup.questions:  # the faults of DaemonSets depend on neither zones nor disks
+        if grounds.cluster_assumed(setup, grounds.NODES):
+            notes.append(f"The cluster was taken to have {setup.stage.workers} nodes; --nodes states yours.")
+    elif grounds.cluster_assumed(setup, grounds.ZONES, grounds.NODES):
+        nodes, zones = setup.stage.workers, len(setup.stage.zones)
+        notes.append(
+            f"The cluster was taken for a usual one of a cloud: {nodes} nodes with room for all pods, in {zones} "
+            "zones, and disks that follow a pod within its zone. To state yours, add the output of "
+            "`kubectl get nodes,sc,pc -o yaml`, or give --zones and --nodes."
+        )
+    return notes

@@ -1,0 +1,1 @@
+"""Sweeps: runs of a scenario for each value of some fields, with their tables and plots."""

@@ -1,0 +1,83 @@
+"""What the explainer knows of a run or of a running cluster."""
+
+import math
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+
+from capstan.history.effects import Effect
+from capstan.history.record import Operation
+from capstan.history.restores import Restores
+from capstan.history.run import Run, SecretFilter
+from capstan.why.indexes.objects import ObjectSource
+from cluster.journal.decisions.values import CHANGE, DECISION
+from cluster.journal.records import Record
+
+
+@dataclass(frozen=True, slots=True)
+class Fault:
+    """`text` is the fault as the user would state it, such as "poweroff worker-1".
+
+    `rules` are the ids by which the journal names it, and `subjects` the objects that it has changed."""
+
+    id: str
+    action: str
+    text: str
+    since: float
+    until: float | None
+    effects: tuple[Effect, ...] = ()
+    rules: tuple[str, ...] = ()
+    subjects: tuple[str, ...] = ()
+    ending: str = ""
+    """See `Nature.ending`."""
+    holds: tuple[Effect, ...] = ()
+    """What it keeps from running until it ends. Unlike `effects`, these include the hosts that were down already."""
+
+    def is_in_force(self, at: float) -> bool:
+        return self.since <= at and (self.until is None or at < self.until)
+
+
+@dataclass(frozen=True, slots=True)
+class Evidence:
+    """`notes` are the journal's records that explain something, in the order of time. `now` is their end.
+
+    `machines` has the machine of each host, and `foreign` the program of each host that records no reasons."""
+
+    notes: Sequence[Record]
+    faults: Sequence[Fault]
+    machines: Mapping[str, str]
+    now: float
+    foreign: Mapping[str, str] = field(default_factory=dict)
+    operations: Sequence[Operation] = ()
+    since: float = -math.inf
+    """Notes from before this time may be missing, because a cluster keeps only the latest."""
+    engine: str = "raft"
+    objects: ObjectSource | None = None
+    """The API objects. This is None where they cannot be read, and answers then rest on the notes alone."""
+    run: Run | None = None
+    """The checks need the whole run to tell which of the `operations` were lost."""
+    secrets: Callable[[], SecretFilter | None] = lambda: None
+    """Returns the filter of the answers. For a cluster it reads the store, so it is called only for an answer."""
+    added: Sequence[str] = ()
+    """The kinds of the hosts that the user has added."""
+    traffic: Callable[[], Iterable[Record]] = tuple
+    """Returns records among which are the sendings and arrivals of those hosts' messages, if any are at hand."""
+    node_grace: float = 0.0
+    """Seconds of silence after which a node is marked NotReady."""
+    has_gaps: bool = False
+    """Says that notes could not be written, as on a full disk, so that any of them may be missing."""
+    restores: Restores = field(default_factory=Restores)
+    """The faults that have restored the store."""
+
+    @property
+    def has_reasons(self) -> bool:
+        """It is false for a run or a cluster of an earlier release."""
+        if self.engine != "raft" and not any(host.startswith("apiserver-") for host in self.machines):
+            return True  # such a store notes no decision in any release, which the answers say themselves
+        if self.machines and not any(host.startswith(("store-", "apiserver-")) for host in self.machines):
+            return True  # added hosts need not decide anything
+        return any(map(_is_of_this_release, self.notes))
+
+
+def _is_of_this_release(note: Record) -> bool:
+    """A student's Raft notes only its roles, and says there that they are not explained."""
+    return note[4] in (DECISION, CHANGE) or (note[4] == "role" and note[5].get("explained") is False)

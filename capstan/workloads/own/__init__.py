@@ -1,0 +1,1 @@
+"""Workloads whose operations a client of the user's performs."""

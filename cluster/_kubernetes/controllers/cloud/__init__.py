@@ -1,1 +1,0 @@
-"""The cloud-controller-manager: Services, Nodes and routes follow the pretend cloud (nodes/_cloud)."""

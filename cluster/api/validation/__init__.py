@@ -1,0 +1,1 @@
+"""The errors and warnings of objects that all groups share, in Kubernetes' words."""

@@ -1,0 +1,1 @@
+"""The cloud-controller-manager: Services, Nodes and routes follow the pretend cloud (nodes/cloud)."""

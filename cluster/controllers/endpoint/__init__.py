@@ -1,0 +1,1 @@
+"""The controllers that keep the Endpoints and EndpointSlices of Services."""

@@ -1,0 +1,1 @@
+"""Failover of nodes: a silent node is marked and tainted, and its pods are evicted."""

@@ -1,0 +1,1 @@
+"""The controllers that provision, bind, attach and protect volumes."""

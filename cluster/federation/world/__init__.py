@@ -1,0 +1,1 @@
+"""Gives each member of a federation its own names in the one world that holds them all."""

@@ -1,5 +1,0 @@
-"""The ports that this machine lets the programs of a node bind."""
-
-from cluster._world.proc.network.ports import local_port
-
-__all__ = ["local_port"]

@@ -1,0 +1,8 @@
+"""The kubelet: the agent of a node. Start at `component.py`.
+
+When something happens to a pod (an event of the watch, of the runtime, of a probe or a timer), `podworker.py` records
+it in the pod's facts (`observed_state.py`), computes the next actions from them (`podstate.py`), carries them out, and
+has the new status (`podstatus.py`) written by `status_manager.py`. It reaches containers through
+`nodes/runtime/interface.py`, and `decisions.py` gives the reasons for it all. The faults that need the kubelet's help
+are in `idling.py`, `runtime_health.py` and `shutdown.py`. On a master, `static_pods` looks after the control plane.
+"""

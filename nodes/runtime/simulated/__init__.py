@@ -1,0 +1,1 @@
+"""The runtime `simulated`, whose containers run no program."""

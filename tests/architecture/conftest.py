@@ -1,0 +1,9 @@
+import pytest
+
+from cluster.base.installation import PACKAGES
+from tests.architecture.source import read
+
+
+@pytest.fixture(scope="package")
+def modules():
+    return read(*PACKAGES)

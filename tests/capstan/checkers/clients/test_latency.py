@@ -1,0 +1,13 @@
+"""Latency percentiles and their limit."""
+
+from tests.capstan.checkers.runs import cut, read, run, run_check
+
+
+def test_latency_is_compared_with_its_limit() -> None:
+    history = [read(1, i, i + (2 if i == 5 else 0.5), client=f"c{i}") for i in range(10)]
+    case = run(operations=history, strikes=[cut(5, 6)])
+    assert run_check("latency", case, percentile=50, atMost="600ms").outcome == "ok"
+    slow = run_check("latency", case, percentile=99, atMost=1)
+    assert (slow.outcome, slow.evidence["operations"][0]) == ("violated", 5)
+    assert run_check("latency", case, percentile=99, atMost=1, during="partition").figures["max"] == 2.0
+    assert run_check("latency", case).outcome == "unknown"
