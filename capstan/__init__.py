@@ -5,6 +5,53 @@
         with cluster.isolate("worker-0"):
             cluster.wait("pods app=web on worker-1 ready = 2")
 
+The folders hold that API and all tools that use the emulator in `cluster`, `nodes` and `store`. The ways in:
+
+    cli            the command line, which alone prints and chooses exit statuses
+    python         the classes that this package exports
+    ui             the live page
+    browser        the live page without a server, with the cluster in the tab
+    notebook       shows a cluster in a notebook
+    testing        the cluster of the pytest fixture, and the check of an operator on a stale cache
+
+A cluster that stays up:
+
+    lifecycle      starts and stops it, and has the options of `up`
+    connection     `RunningCluster`, through which every way in reaches it
+    simulation     the process of a simulated one, and the control of its time
+    manifests      reads and applies manifests, as kubectl does
+    backups        backs up and restores its store
+    messages       shows what the messages on its bus said
+    doctor         finds what is wrong with it, and what mends that
+    federation     the commands, scenarios and checks for several clusters under a hub
+
+One run, in the order of its steps:
+
+    runs           starts a run for a command or the API, and makes its folder
+    scenario       reads and validates a scenario file
+    execution      carries the scenario out, and records the run
+    nemesis        injects and heals faults, such as partitions and crashes, also outside of a run
+    workloads      the clients that use the cluster meanwhile
+    history        the record of a run, and its files
+    checkers       judges that record, and gives the verdict, which may be unknown
+    why            follows the components' decisions back to a fault
+    report         words and draws the verdict
+
+Many runs:
+
+    campaign       plays many seeds in parallel, and shrinks a failure
+    hunt           draws a scenario's faults from each seed
+    search         plans the runs of a hunt in the user's own hosts, from what earlier runs have reached
+    sweeps         runs a scenario for each value of some fields
+    controls       repeats a run with one mechanism switched off, to see whether its checks can fail
+    crash_states   tries the states that a power cut could have left of a volume
+    failure_modes  computes the table of single and double losses
+    cap            the CAP experiment on the store
+    survival       `survive`: what takes an application down, and the patches that mend it
+
+For teaching, `course` grades the labs and `gym` has incidents to practise on. `output` has the warnings, the masking of
+secrets and the private files that all these tools share.
+
 pytest imports this package in every project that has Capstan installed, so it imports nothing until a name is used.
 """
 

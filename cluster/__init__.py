@@ -1,23 +1,41 @@
-"""Kubernetes' control plane, the worlds that it runs in, and experiments with it.
+"""Kubernetes' control plane, the message bus between its components, and the two worlds that they run in.
 
-The code lies in private wings, and each wing's `__init__.py` has a map of it:
+The control plane:
 
-    _base           what every part may use: errors, configuration, units, documents, stored files
-    _world          what a component runs on: hosts, the bus and faults, in the simulator or as processes
-    _kubernetes     the control plane: the API's kinds, the apiserver, the controllers and the scheduler
-    _own_hosts      hosts that run a function of the user's, and `capstan.Host`
-    _containers     images, and what a simulated container does
-    _experiments    scenarios, their runs, checks and reports, and the search for violations
-    _library        starts, reaches and breaks a cluster, for all entrances and for `survive`
-    _survive        what takes an application down, and the patches that mend it
-    _course         the labs' grader, and nodes in any language
-    _entrances      the command line, the Python API, the live page and the gym
+    api          the kinds of objects, with their schemas, defaults, validation and tables
+    apiserver    the way of a request: authentication, authorization, admission, storage and watches
+    balancer     the load balancer in front of the apiservers
+    controllers  the controller manager: Deployments, DaemonSets, Jobs, endpoints, eviction from failed nodes, and more
+    scheduler    binds pods to nodes
+    client       the components' API client, with informers, work queues and leader election
+    pki          certificates and keys
+    addons       the objects of cluster DNS and of the ingress controller
+    federation   the kinds and the controllers of a hub over several clusters
+    upstream     runs Kubernetes' own programs and etcd as hosts
+    own_hosts    runs a function of the user's as a host (`capstan.Host`)
 
-Below a wing, files and names are plain, and an underscore means private to a module or a class. New code goes into a
-wing. The folders `controllers`, `labs` and `testing` hold only the public modules that labs and users' tests import.
+What it runs on:
 
-docs/contributing/architecture.md shows how a request and a fault pass through the wings, and tests/test_architecture.py
-says which part may import which.
+    world        the interface that both worlds implement: a host with its clock, bus and disk
+    bus          messages, requests and streams between hosts, and their ZeroMQ sockets
+    faults       the rules that drop or delay a message or fail a disk, and the record of the faults in force
+    journal      the records of each host's messages, events and decisions
+    sim          the simulator, which runs all hosts in one process on virtual time
+    proc         the world of real processes: their disks, sandboxes, network namespaces and volumes
+    supervisor   starts, pauses and kills those processes and their containers
+
+Shared parts:
+
+    config       a cluster's spec, timers, addresses and host names
+    base         errors, units, YAML, durable files and the build of the compiled cores
+    labs         the Raft types that students' solutions import
+
+`topology.py` says which component runs on which machine, and `preloading.py` prepares the components in the process
+from which many clusters are forked. Kubelets and proxies are in the package `nodes`, the key-value store is in `store`,
+and the tools that break and judge a cluster are in `capstan`.
+
+docs/contributing/architecture.md shows how a request and a fault pass through these folders, and
+tests/architecture/test_layers.py says which may import which.
 """
 
 import sys

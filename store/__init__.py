@@ -20,10 +20,14 @@ the entry, and a restart loads the newest snapshot and the log after it.
     mvcc/       the key space: revisions, transactions, leases, watchers (pure)
     server/     the services, the state machine, and other parts of a member
     client/     the client: finds the leader, retries what is safe; administration
+    engines/    the interface for other engines, and those: etcd, an eventually consistent one, and raftos
+    slow_disk/  the delays that a slow disk causes a client
+    teaching/   the states that members show, and the logs with which they can begin
+    config      a member's settings
     codec       raft's messages as bytes
+    duties      checks what a raft core owes the loop around it
     backup      a backup file, and a new cluster from it
-    engines/    the interface for other engines, and those
-    _teaching/  the states that members show, and the logs with which they can begin
+    offline     reads the members' disks without the members
 
 Keys and values are bytes; nothing here knows Kubernetes.
 """

@@ -18,7 +18,7 @@ About = Literal["store", "cluster", "application", "added"]
 hosts that the user has added."""
 _OfCheck = Literal["start", "end", "fault", "history", "real", "client", "data", "reach", "touch", "strength", "risk"]
 Ground = Literal[_OfCheck, "work", "control", ""]
-"""What a check, or only the verdict, rests on besides the run's data. `grounds.py` explains each."""
+"""What a check, or only the verdict, rests on besides the run's data. `validity/grounds.py` explains each."""
 Stake = Literal["writes", "operations"]
 """What a fault must have put at risk for a check of data: acknowledged writes that are to be kept, or the order of
 the operations during and after it."""

@@ -1,6 +1,6 @@
 """The check `crash-states`, which reports how a pod has recovered from the states of its recorded volumes.
 
-The states are tried once, at the end of the run (`execution/crash_states`). So judging a run's folder starts nothing.
+The states are tried once, at the end of the run (`capstan.crash_states`). So judging a run's folder starts nothing.
 """
 
 from collections.abc import Iterator, Mapping

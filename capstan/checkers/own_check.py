@@ -1,7 +1,7 @@
 """The check `own`, which reports what a program or a function of the user has said about a run.
 
-The program runs once, at the end of the run (`execution/own_checks.py`), and the run keeps its answer. So judging a
-run's folder executes nothing.
+The program runs once, at the end of the run (`execution/user_programs/own_checks.py`), and the run keeps its answer.
+So judging a run's folder executes nothing.
 """
 
 import json

@@ -1,7 +1,7 @@
 """The checks `invariant` and `eventually`, which report what a function of the user's has said about the hosts' states.
 
-The function is asked while the run goes on (`execution/rule_watch.py`), and the run keeps the outcome. So judging a
-run's folder executes nothing.
+The function is asked while the run goes on (`execution/user_programs/rule_watch.py`), and the run keeps the outcome.
+So judging a run's folder executes nothing.
 """
 
 import json

@@ -19,7 +19,7 @@ from cluster.base.files.state_search import find_cluster
 from cluster.base.program import named_cluster
 
 _HINTS = "pass pw secret token cred auth cookie jwt sig key @ bearer basic eyj -u values stringdata".split()
-"""Every rule of `history.secret_places` needs one of these in the text."""
+"""Every rule of `history.secrets.places` needs one of these in the text."""
 _LITERAL = "--from-literal"
 
 

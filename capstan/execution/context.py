@@ -58,7 +58,7 @@ COMMANDS = "client"
 """Machine from which commands such as `get` reach a cluster that is up."""
 CLIENTS = "clients"
 """Machine of the workload clients for which the scenario names no machine. No fault names it, but a cut puts each of
-its clients on a side (nemesis/client_sides.py)."""
+its clients on a side (nemesis/actions/client_sides.py)."""
 API_TIMEOUT = 5.0
 """Timeout, in seconds, of the run's own requests to apiservers."""
 TRACE_INTERVAL = 0.1

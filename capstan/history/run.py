@@ -27,7 +27,7 @@ COMPARE: Mapping[str, Callable[[Any, Any], bool]] = {"=": eq, "!=": ne, "<": lt,
 
 
 class SecretFilter(Protocol):
-    """What the readers of a run need of `secret_values.Secrets`."""
+    """What the readers of a run need of `secrets.values.Secrets`."""
 
     def in_text(self, text: str) -> str: ...
     def in_value[Value](self, value: Value) -> Value: ...

@@ -1,1 +1,1 @@
-"""Starts and stops clusters. `boot` has the one sequence that all entrances use, and the other modules its steps."""
+"""Starts and stops clusters. `boot` has the one sequence that all callers use, and the other modules its steps."""

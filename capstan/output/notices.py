@@ -1,4 +1,4 @@
-"""The one place where the library writes to the terminal: what the user should know although the work goes on."""
+"""The one way to the terminal outside of the command line: what the user should know although the work goes on."""
 
 import sys
 from pathlib import Path

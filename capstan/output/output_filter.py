@@ -1,6 +1,6 @@
 """The last filter before a terminal or the live page. It masks every value that the command has learnt so far.
 
-Runs, verdicts and answers are masked as values before they are worded (`history.secret_values`). This filter catches
+Runs, verdicts and answers are masked as values before they are worded (`history.secrets.values`). This filter catches
 what takes another way, such as an error that quotes an argument. It costs nothing while no value is known."""
 
 import json

@@ -1,1 +1,1 @@
-"""Runs and sweeps of scenarios as the entrances ask for them, with their folders and their results."""
+"""Runs of scenarios as commands and the Python API ask for them, with their folders and their results."""

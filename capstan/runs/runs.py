@@ -69,7 +69,7 @@ Drive = Callable[[Runner], Awaitable[None]]
 
 @dataclass(frozen=True, slots=True)
 class ControlRuns:
-    """How an entrance carries out a control run in a new cluster, and how it says that one begins."""
+    """How a caller carries out a control run in a new cluster, and how it says that one begins."""
 
     execute: Callable[[Scenario, int, RunEnvironment, Path | None], Run]
     announce: Callable[[Control, int], None] = lambda control, seed: None

@@ -1,6 +1,6 @@
 """What a timeline may do: the table of actions, their fields and in which world each can be done.
 
-The reader, the JSON schema and the reference page use it, and `execution.nemesis` has one function for each row.
+The reader, the JSON schema and the reference page use it, and `nemesis.actions` has one function for each row.
 """
 
 from collections.abc import Mapping

@@ -22,7 +22,7 @@ an experiment gives the same result at any speed. A stopped cluster moves only w
     stale_requests.py  finds the stale reads among those choices
     playing.py      lets the cluster play a scenario
     actions.py      what its users have done
-    noting.py       adds the library's faults and changes to those actions
+    noting.py       adds the faults and changes that Capstan makes for them to those actions
     writes.py       describes a user's write as such an action
     outcomes.py     compares where two sequences of inputs have led
 

@@ -1,4 +1,4 @@
-"""Lets a simulated cluster's log of inputs know what the library has done to it. Other worlds keep no such log."""
+"""Lets a simulated cluster's log of inputs know what Capstan has done to it. Other worlds keep no such log."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -1,4 +1,4 @@
-"""Checks that a cluster's components can follow the timers that its user has set, for every entrance."""
+"""Checks that a cluster's components can follow the timers that its user has set, however it is started."""
 
 from collections.abc import Collection, Mapping
 from dataclasses import replace

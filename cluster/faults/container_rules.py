@@ -1,6 +1,6 @@
 """Faults on containers, as rules: they have ids, expire, are healed and count their hits as all others do.
 
-The fork server applies them to real containers (`proc/supervisor/container_faults.py`), and a simulated runtime to its
+The fork server applies them to real containers (`supervisor/containers/faults.py`), and a simulated runtime to its
 own (`nodes/runtime/simulated/faults.py`). A count is (container, what happened to it, hit, passed).
 """
 

@@ -1,5 +1,5 @@
 """The host's side of a workload with `client: {hosts: KIND}`: it finds the line of a wrong answer, and the kinds of
-operations for which the user's code never asks. execution/workloads/own_calls.py is the clients' side."""
+operations for which the user's code never asks. capstan/workloads/own/calls.py is the clients' side."""
 
 import asyncio
 import re

@@ -11,9 +11,18 @@ If the fork server or the supervisor ends, by whatever signal, all other process
 PDEATHSIG on Linux, and each of the two kills what is left when their common socket closes. `platform/` says what
 differs on other systems.
 
-A worker that makes many runs forks each fork server from one template (`supervisor/template.py`).
+A worker that makes many runs forks each fork server from one template (`cluster/supervisor/template.py`).
 
 `launch.py` starts and ends a cluster, and `layout.py` names its files. `world.py` is the client of one that runs, and
 `remote_world.py` the part of it that the client of a simulated cluster shares.
-`supervisor/` has the fork server, the supervisor and the containers, `transport/` the bus, `disk/` the disks.
+The fork server and the supervisor are in `cluster/supervisor`, and the bus is in `cluster/bus/zeromq`.
+
+    disk/       the hosts' disks, as real files
+    pack/       one process for the hosts of many workers
+    sandbox/    the namespaces in which containers run
+    netns/      the network namespaces of the pod network `private`
+    network/    leads the sockets of unchanged programs to the data path
+    volumes/    containers' volumes that lose unsynced writes in a power cut
+    tracing/    gives a container a wrong clock and failing volumes, by ptrace
+    platform/   what differs between Linux and macOS
 """

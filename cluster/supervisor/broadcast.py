@@ -1,6 +1,6 @@
 """Sends faults, addresses and clock skews to all processes, and waits for their acknowledgements.
 
-`transport/network_state.py` has the messages.
+`cluster/bus/zeromq/network_state.py` has the messages.
 """
 
 import asyncio

@@ -9,7 +9,7 @@ The supervisor's requests come over a socketpair (control_protocol.py):
     {op: poweroff, req, machine, forget, cut}  -> {req, ok: [VolumeLoss]}; without a PowerCut nothing is lost
     {op: crash-points, req}               -> {req, ok: {rule: CrashProgress}}
     {op: sync-volumes, req}               -> {req, ok}
-    {op: container-faults, req, version, rules}  -> {req, ok: {settled, counts}}     see container_faults.py
+    {op: container-faults, req, version, rules}  -> {req, ok: {settled, counts}}     see containers/faults.py
     {op: shutdown, req}                   -> {req, ok: true} after all have been killed and reaped
     event: {event: exited, pid, code, signal, at, cpu, maxrss}    a child has ended; cpu in seconds, maxrss in bytes
     event: {event: container | container-exited, id, machine, pid}

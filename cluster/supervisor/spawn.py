@@ -1,6 +1,6 @@
 """Starts each process of a cluster as a new Python, on a system where a fork without exec is not safe.
 
-The tree is the same as on Linux, but each process imports for itself, and only what it runs (`../spawned.py`). The
+The tree is the same as on Linux, but each process imports for itself, and only what it runs (`proc/spawned.py`). The
 first two inherit their descriptors, because macOS can lose one that is closed while it is being sent (CPython's issue
 14669).
 """

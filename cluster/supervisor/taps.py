@@ -1,4 +1,4 @@
-"""Announces the readers of messages to all processes (`transport/tap.py`). A tap ends with its reader's connection."""
+"""Announces the readers of messages to all processes (`bus/zeromq/tap.py`). A tap ends with its reader's connection."""
 
 from contextlib import suppress
 from pathlib import Path

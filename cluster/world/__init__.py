@@ -11,16 +11,16 @@ The contract:
 - A fault is data and acts on messages by sender, receiver and kind. Once `World.fault` has returned it is in force.
 - A scenario uses `World` (interface.py) and never a component.
 
-`sim/` implements this on virtual time from one seed, `proc/` with OS processes, ZeroMQ and files. `tests/conformance`
-runs the same tests on both. `wire` packs messages, and `rpc`, `rpc_batching` and `stream` build requests and streams on
-the bus. `refusals` ends those at once whose server's process has ended on a running machine. `retransmission` gives
-the store's members the stalls of TCP. `decisions` is the form in which a component records why it has acted,
-`hindrances` records what the rules of faults have hit, and `reasons` lists all events that explain something.
-`raft_summary` is what a journal keeps of Raft's messages, and `message_filter` chooses messages for a reader.
-`timer_notes` notes the timers that the map draws, and `in_process` lists the clusters that a browser serves.
-`shown_states` is the form in which the user's hosts show their states, and `state_words` puts those into words.
-`held_faults` is the record of the faults in force, which both worlds keep.
-`program_exit` is how a master's program ends by itself in order to be started again.
-`routine` times the periodic work that a simulation may skip. `cpu` is the finite CPU of a simulated machine.
-`starvation` decides when the real machine is too busy for the cluster's timers.
+`cluster/sim` implements this on virtual time from one seed, `cluster/proc` with OS processes, ZeroMQ and files.
+`tests/conformance` runs the same tests on both.
+
+    host, interface   `Host`, which a component uses, and `World`, which a scenario uses
+    choices           what a simulated run does otherwise than chance would have
+    routine           times the periodic work that a simulation may skip
+    cpu/              the finite CPU of a simulated machine
+    starvation        decides when the real machine is too busy for the cluster's timers
+    program_exit      how a master's program ends by itself in order to be started again
+    replacement       a component of the user's in the place of one of ours
+    in_process        lists the clusters that a browser serves
+    unwritten_disk    ignores the writes to a disk that is only looked at
 """

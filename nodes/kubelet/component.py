@@ -1,6 +1,6 @@
 """Puts the parts of a kubelet together and runs them.
 
-`nodeagent.py` registers the node and writes its status, and `node_lease.py` renews its Lease; `pods.py` has a
+`node/agent.py` registers the node and writes its status, and `node/lease.py` renews its Lease; `pods.py` has a
 `podworker.py` for each pod; `server.py` answers logs and exec on the bus; `https` serves metrics; `node_disks.py`
 reports the disks in use; `eviction` ends pods when the node runs short.
 """

@@ -4,7 +4,7 @@
 
     container_runtime  the runtime `container`, which runs processes in namespaces
     process            the runtime `process`, which runs plain processes
-    simulated          the runtime `simulated`, which has no processes and behaves by the table of `stages.py`
+    simulated          the runtime `simulated`, which has no processes and behaves by the table of its `stages.py`
 
 The first two are siblings, and are made of the same parts:
 

@@ -1,4 +1,4 @@
-"""Every fault has an ID, takes `--for`, is listed and counted, and ends with `heal ID`, whichever entrance began it."""
+"""Every fault has an ID, takes `--for`, is listed and counted, and ends with `heal ID`, however it was begun."""
 
 import signal
 import subprocess

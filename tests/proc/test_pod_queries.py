@@ -1,4 +1,4 @@
-"""Targets and conditions that ask the application, through every entrance, in one cluster of real processes."""
+"""Targets and conditions that ask the application, through every way in, in one cluster of real processes."""
 
 import os
 import re

@@ -1,4 +1,4 @@
-"""Native Windows gets one sentence that names WSL2 at every entrance, and no traceback.
+"""Native Windows gets one sentence that names WSL2 at every way in, and no traceback.
 
 Windows is imitated: `sys.platform` is "win32", and modules and names that typeshed denies it are hidden. `os.name`
 stays, because pathlib makes no WindowsPath on another system.

@@ -1,6 +1,6 @@
 """The check "failover": how long until a new leader was elected, or until a workload's lost pods were back.
 
-The bound is the scenario's, or what `failover_timeline` predicts from the run's timers. A new leading
+The bound is the scenario's, or what `timeline.py` predicts from the run's timers. A new leading
 controller manager starts its timers anew, so the latest predicted times then count from its election.
 
 A new leader is demanded if the old one has ended, and may be the same host again. One is also demanded if the leader

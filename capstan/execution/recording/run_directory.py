@@ -18,7 +18,7 @@
 msgpack file has one frame (cluster.journal.records.frame) for each row; an incomplete last frame is ignored.
 
 If the run has secret values, only the owner may read the scenario, the msgpack files and the logs. The other files are
-masked (`history.secret_values`).
+masked (`history.secrets.values`).
 """
 
 import json

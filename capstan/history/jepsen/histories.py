@@ -1,4 +1,4 @@
-"""Jepsen's histories, read and written: EDN (`history.edn`) and the log lines of `jepsen.util`.
+"""Jepsen's histories, read and written: EDN (`edn.py`) and the log lines of `jepsen.util`.
 
 Source: jepsen.history.Op. Events of the nemesis are skipped.
 """

@@ -1,6 +1,6 @@
 """The one filter that keeps secret values out of all that people see or publish: reports, the screen and journals.
 
-`secret_places` finds the values in data, such as a scenario or an object. `secret_search` masks those that were found
+`places.py` finds the values in data, such as a scenario or an object. `search.py` masks those that were found
 wherever they stand in free text, such as a log or an error.
 
 A run is masked once, when it is built or loaded (`Secrets.in_run`). Only its journal stays as it was: if two hosts

@@ -27,7 +27,8 @@ from cluster.faults.power import PowerCut, VolumeLoss
 
 _ON_PROCESSES = ("pause", "resume", "kill", "restart")
 _ON_PROGRAMS = ("clockJump", "clockStrobe", "clockDrift", "disk")
-"""Only a real container has a program that could notice these. `checkers/unmodelled.py` judges what others lack."""
+"""Only a real container has a program that could notice these. `checkers/validity/unmodelled.py` judges what
+others lack."""
 
 
 async def named_workers(act: ActionContext) -> tuple[str, ...]:

@@ -1,6 +1,6 @@
 """Puts the timers of some tasks on another clock, while all other tasks of their event loop keep real time.
 
-The library sleeps and sets time limits through asyncio, in a loop that may be its user's own and of any class. So four
+Capstan sleeps and sets time limits through asyncio, in a loop that may be its user's own and of any class. So four
 public methods of that loop are wrapped, for as long as a clock is in use there.
 """
 

@@ -1,1 +1,1 @@
-"""Takes the user's arguments (`request`) through all stages (`study`), for every entrance."""
+"""Takes the user's arguments (`request`) through all stages (`study`), for the command and the Python API."""

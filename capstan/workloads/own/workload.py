@@ -1,7 +1,7 @@
 """Workloads with the field `client`: Capstan generates, schedules and records the operations, and the user's code
 performs them.
 
-That code is a program (own_program.py) or a host (own_calls.py). Both get the same requests and give the same answers,
+That code is a program (program.py) or a host (calls.py). Both get the same requests and give the same answers,
 and only the transport differs. After healing, each client reads every key that was written.
 """
 

@@ -5,7 +5,7 @@ nothing that the bus would not decide.
     simple_connection               the same without aiohttp, for the usual requests and answers (`simple_http`)
     http2/                          the same for clients that choose HTTP/2
     strangers                       the memory for requests whose senders are not known
-    handlers, filters               a request on its way: authentication, flow control, audit, authorization, verb
+    handlers                        a request on its way: authentication, flow control, audit, authorization, verb
     request_info, requests          what a path names; the verb and its arguments from method, query and body
     discovery, openapi, nonresource documents about the API, health checks, /metrics
     reviews                         TokenReview, SubjectAccessReview and the like

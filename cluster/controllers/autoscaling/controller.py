@@ -1,7 +1,7 @@
 """Adapts the number of a workload's pods to their load (Kubernetes: pkg/controller/podautoscaler).
 
-`autoscaling_metrics.py` reads what pods use, `autoscaling_replicas.py` calculates how many are needed, and
-`autoscaling_behavior.py` limits how fast the number changes.
+`metrics.py` reads what pods use, `replicas.py` calculates how many are needed, and
+`behavior.py` limits how fast the number changes.
 
 Autoscalers are read when their turn comes, not watched, so that a cluster without one has no messages for them. Only
 the leader remembers what was recommended: after a failover the window begins with the current number.

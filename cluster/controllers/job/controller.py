@@ -1,7 +1,7 @@
 """Runs the pods of a Job until enough of them have succeeded, or too many have failed.
 
-`job_tracking` counts ended pods, `job_failures` says when the Job ends early, `job_backoff` how long a failed pod's
-successor waits, and `job_indexes` has the numbers of Indexed Jobs. A Job ends in two steps: the condition FailureTarget
+`tracking` counts ended pods, `failures` says when the Job ends early, `backoff` how long a failed pod's
+successor waits, and `indexes` has the numbers of Indexed Jobs. A Job ends in two steps: the condition FailureTarget
 or SuccessCriteriaMet stops its pods, and Failed or Complete follows when all are gone and counted.
 """
 

@@ -1,4 +1,4 @@
-"""The health of each zone, and the rate at which its nodes may be evicted, for `nodelifecycle`."""
+"""The health of each zone, and the rate at which its nodes may be evicted, for `controller.py`."""
 
 import math
 from dataclasses import dataclass, field

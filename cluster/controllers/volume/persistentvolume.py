@@ -4,7 +4,7 @@ A binding is four writes: the volume's claimRef, its phase, the claim's volumeNa
 makes those that are missing, so a controller may stop between any two of them. The volume is written first and under
 its resourceVersion: of two claims that choose one volume only one gets it.
 
-New volumes are made by `persistentvolume_provisioner.py`, which also removes those that are released.
+New volumes are made by `provisioner.py`, which also removes those that are released.
 """
 
 from collections.abc import Iterator

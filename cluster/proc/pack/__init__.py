@@ -1,5 +1,5 @@
 """A pack: one OS process for the hosts of many workers, its guests. Each keeps its name, clock, disk, journal and
-faults; they share the process's sockets. `supervisor/packs.py` is the other side.
+faults; they share the process's sockets. `cluster/supervisor/packs.py` is the other side.
 
     component        carries out the supervisor's orders, and passes messages and faults on to the guests
     guest            one boot of one guest

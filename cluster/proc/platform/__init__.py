@@ -2,9 +2,10 @@
 
                     on Linux                            elsewhere
     addresses       each machine has one in 127/8       all share 127.0.0.1, and differ by ports (`endpoints.py`)
-    new processes   are forked, with all imported       start a new Python (`supervisor/spawn.py`)
+    new processes   are forked, with all imported       start a new Python (`cluster/supervisor/spawn.py`)
     pods            containers, processes, simulated    simulated
-    other processes are read in /proc, or by psutil     are read by psutil (`process_table.py`, `os_process.py`)
+    other processes are read in /proc, or by psutil     are read by psutil (`../process_table.py`, and
+                                                        `cluster/supervisor/os_process.py`)
     waits for cores are read in /proc                   are read by proc_pid_rusage (`libproc.py`)
     a sync          is fsync or fdatasync               is F_FULLFSYNC (`cluster/base/files/durable.py`)
 

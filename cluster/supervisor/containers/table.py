@@ -1,7 +1,7 @@
 """The containers of kubelets: started, signalled, listed and reaped by the fork server.
 
 Containers survive their kubelet. They end with their machine's power-off and with the cluster.
-`container_protocol.py` has the requests and their answers.
+`protocol.py` has the requests and their answers.
 
 Each container leads a session and a process group of its own. When the leader ends, the rest of the group is killed,
 and so are processes that have left it: by the kernel in a PID namespace, and elsewhere by `strays.py`.

@@ -1,4 +1,4 @@
-"""A `cordon` or a `drain` uncordons exactly the nodes that it has cordoned, whichever entrance has begun it."""
+"""A `cordon` or a `drain` uncordons exactly the nodes that it has cordoned, however it was begun."""
 
 import asyncio
 

@@ -8,6 +8,5 @@ the terms of the lab's text, supplies what the lab leaves out, and stops its hos
     raft        a member of the store (labs 3 to 5)
     scheduler   the scheduler (lab 8)
     manager     the controller manager, with `daemonset` (lab 7), `lifecycle` and `lease` (lab 9)
-
-The proxy of lab 10 is in capstan/course/labs/hosts/proxy.py.
+    proxy       the proxy (lab 10)
 """
