@@ -90,7 +90,7 @@ class NamedFaults:
 
         async def undo_and_end() -> None:
             nonlocal own
-            async with lock:  # whoever began it and a `heal` from outside may ask at the same time
+            async with lock:  # the caller that began it and a `heal` from outside may ask at the same time
                 if own is not None:
                     with as_fault(name):
                         await own()
