@@ -19,7 +19,7 @@ from capstan.doctor.examine import examine
 from capstan.execution.recording import run_directory
 from capstan.gym import state as gym
 from capstan.gym.round import Round
-from capstan.lifecycle import boot
+from capstan.lifecycle import boot, shutdown
 from cluster.base.errors import UsageError
 from cluster.base.files.formats import check_format
 from cluster.config.spec import ClusterSpec
@@ -126,7 +126,7 @@ def test_a_cluster_folder(tmp_path):
     for read in (layout.check_version, lambda: load_spec(tmp_path), lambda: boot.plan(tmp_path, {})):
         assert_refused(tmp_path, read)
     assert_refused(tmp_path, lambda: asyncio.run(examine(layout)))
-    assert_refused(tmp_path, lambda: boot.stop(tmp_path))
+    assert_refused(tmp_path, lambda: shutdown.stop(tmp_path))
     layout.version.unlink()
     layout.check_version()
     assert load_spec(tmp_path) == ClusterSpec()

@@ -22,7 +22,7 @@ from capstan.cli.tour_parts import shop, stages
 from capstan.cli.tour_parts.report import TourReport
 from capstan.cli.tour_parts.steps import take_steps
 from capstan.connection.cluster_folder import suggest
-from capstan.connection.running_cluster import opened
+from capstan.connection.opening import opened
 from capstan.lifecycle import boot
 from cluster.base.errors import StatusError, UsageError
 from cluster.base.files.state_folder import guard

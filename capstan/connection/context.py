@@ -12,7 +12,6 @@ from capstan.connection.cluster_folder import SPEC, load_spec, save_spec
 from capstan.connection.running_cluster import RunningCluster
 from capstan.execution.context import OBSERVER, RunContext, RunEnvironment
 from capstan.execution.standing import StandingContext
-from capstan.nemesis.actions.action import ActionResult
 from capstan.nemesis.live.fault_list import beside_hosts
 from capstan.scenario.model import ClusterShape
 from capstan.simulation.noting import note_spec
@@ -37,8 +36,6 @@ class SimulatedContext(StandingContext):
     def __post_init__(self) -> None:
         super().__post_init__()
         self.first_spec = self.spec
-        self.injected: list[ActionResult] = []
-        """The faults that its user has injected."""
 
     async def names_beside_hosts(self) -> list[str]:
         """Returns the names of its user's faults in force that do not show as a host that is down or paused."""

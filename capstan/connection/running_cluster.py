@@ -1,16 +1,16 @@
 """The one object through which commands, the live page, the Python API and the pytest fixture reach a cluster.
 
 `handle.AsyncCluster` is its public face, so whatever only Capstan needs goes here. Every command imports this module,
-which therefore imports contexts, actions and the code that boots a cluster only where it uses them.
+which therefore imports actions only where it uses them. `opening` makes one that is ready for faults.
 """
 
 import asyncio
 import os
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
-from contextlib import AbstractContextManager, AsyncExitStack, asynccontextmanager, nullcontext, suppress
+from collections.abc import Mapping
+from contextlib import AbstractContextManager, AsyncExitStack, nullcontext, suppress
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal, Protocol, Self
+from typing import TYPE_CHECKING, Literal, Protocol, Self
 
 from capstan.connection.cluster_folder import folder, load_spec, nearest, suggest
 from capstan.output.notices import notice
@@ -20,20 +20,17 @@ from cluster.bus.rpc import Rpc
 from cluster.client.client import Client
 from cluster.config.spec import ClusterSpec, Etcd
 from cluster.proc.layout import Layout
-from cluster.topology import apiservers, etcd_of, members, nodes, placements
+from cluster.topology import apiservers, etcd_of, members
 
 if TYPE_CHECKING:
     from capstan.execution.context import RunContext
     from capstan.execution.recording.run_log import RunLog
-    from capstan.execution.timer_phases import TimerPhases
-    from capstan.lifecycle import boot
     from capstan.lifecycle.keeper import Keeper
     from capstan.nemesis.actions.action import ActionResult
     from capstan.nemesis.injector import Entry, Injector
     from capstan.nemesis.live.strike import OnFault
     from capstan.scenario.model import Scenario
     from cluster.proc.remote_world import RemoteWorld
-    from cluster.sim import SimWorld
     from store.engines import Store
 
 PathLike = str | os.PathLike[str]
@@ -72,7 +69,8 @@ class RunningCluster:
         self._observer, self._time = observer, time
         self._is_command = self._started_here = self._closed = False
         self._keeper: Keeper | None = None
-        self._found_from: Path | None = None
+        self.found_from: Path | None = None
+        """The folder from which a program has looked for this cluster."""
         self._stack, self._joining = AsyncExitStack(), asyncio.Lock()
         self._folder: Path | None = None
         self._world: RemoteWorld | None = None
@@ -83,7 +81,7 @@ class RunningCluster:
             self._folder, self._spec, self.is_simulated = source, load_spec(source), is_simulated(source)
         else:
             self.is_simulated = True
-            self._use_context(source, attends=True)
+            self.use_context(source)
 
     # ── beginning and end ────────────────────────────────────────────────────────────────────────────────────
 
@@ -138,83 +136,25 @@ class RunningCluster:
         if self._is_command and self._time != "follows":
             self._stack.callback(say_if_stopped, world.time())
 
-    def _use_context(self, context: RunContext, *, attends: bool) -> None:
+    def use_context(self, context: RunContext, *, attends: bool = True) -> None:
+        """Faults and other actions need a context, and most commands do without."""
         from capstan.nemesis.live.custody import SharedCustody
 
         self.context = context
         context.custody = SharedCustody(context.world, attends=attends)
-
-    def prepare_actions(self, seed: int = 0, *, attends: bool = True) -> None:
-        """Gives a connected cluster the `context` that faults and other actions need, and most commands do without."""
-        from capstan.connection.context import LiveContext
-
-        self._use_context(LiveContext(self, seed), attends=attends)
-
-    @classmethod
-    async def start(cls, where: Path, keeper: Keeper | None, plan: Callable[[Path], Awaitable[boot.Boot]]) -> Self:
-        """Starts a cluster of processes, which `close` stops again."""
-        from capstan.lifecycle import boot
-
-        try:
-            await boot.up(where, await plan(where), stop_on_failure=True)
-            cluster = await cls.connect(where.name, where.parent.parent)
-        except BaseException:
-            if keeper is not None:
-                keeper.remove_now()
-            raise
-        cluster.own(keeper)
-        return cluster
-
-    @classmethod
-    async def connect(cls, name: str, directory: PathLike) -> Self:
-        start = Path.cwd() / directory
-        cluster = cls(nearest(name, start), observer=True, time="real")
-        await cluster.__aenter__()
-        cluster.prepare_actions()
-        cluster._found_from = start
-        await cluster._try_client()
-        return cluster
-
-    async def _try_client(self) -> None:
-        with suppress(UsageError), self.in_cluster_time():  # no apiserver runs, but faults can still be injected
-            await self.prepare_client()
+        vars(self).pop("injector", None)
 
     async def reconnect(self) -> None:
-        """Goes on with a simulated cluster that has gone back."""
+        """Connects anew to a simulated cluster that has gone back. It then needs a new context."""
         spec = load_spec(self.folder)
         world = await self._connect_world()
         async with self._stack.pop_all():  # it closes the earlier connection
             self._spec = spec
             self._use_world(world)
-            self.prepare_actions()
-            vars(self).pop("injector", None)
-        if self.spec.masters == 1:  # else it would ask the members, and so add to what was just repeated
-            await self._try_client()
 
     def in_cluster_time(self) -> AbstractContextManager[None]:
         """Each call of the Python API is such a block, for which a stopped cluster moves."""
         return self.world.in_cluster_time() if self.has_folder else nullcontext()
-
-    @classmethod
-    async def simulated(cls, world: SimWorld, spec: ClusterSpec, phases: TimerPhases | None = None) -> Self:
-        """Starts a cluster in a simulated world, and waits until it serves."""
-        from capstan.connection.context import SimulatedContext
-        from capstan.connection.host_output import mask_secrets
-        from capstan.execution.cluster_hosts import Boot, ready_timeout, wait_nodes_ready
-        from capstan.execution.timer_phases import SHARED, cluster_periods
-
-        phases = SHARED if phases is None else phases
-        mask_secrets(world, spec)
-        cluster = cls(SimulatedContext(world, spec, world.seed))
-        cluster.context.timer_phases = phases
-        await Boot(cluster.context, [*map(cluster.context.for_this_run, placements(spec))], phases).start_all()
-        if spec.only:
-            return cluster
-        client = await cluster.prepare_client()
-        await wait_nodes_ready(client, nodes(cluster.spec), ready_timeout(cluster.spec, TIMEOUT))
-        await client.with_timeout(TIMEOUT).list("Node")  # without workers, only this shows that the store serves
-        await phases.wait("cluster", cluster_periods(spec, {}))
-        return cluster
 
     def own(self, keeper: Keeper | None) -> None:
         """Makes `close` stop the cluster. `keeper` removes a temporary one."""
@@ -238,14 +178,14 @@ class RunningCluster:
                 await self._disconnect()
 
     def check_may_delete(self, *words: str) -> None:
-        """Raises UsageError if `connect` has found the cluster above its folder. `words` are the command that may."""
+        """Raises UsageError if the cluster lies above the folder from which it was found. `words` are the command that may."""
         from capstan.lifecycle.subfolders import refuse_from_below
 
-        if self._found_from is not None:
-            refuse_from_below(self.folder, *words, start=self._found_from)
+        if self.found_from is not None:
+            refuse_from_below(self.folder, *words, start=self.found_from)
 
     async def down(self, *, wipe: bool = False) -> None:
-        from capstan.lifecycle import boot
+        from capstan.lifecycle.shutdown import stop
 
         try:
             if wipe:
@@ -263,7 +203,7 @@ class RunningCluster:
             if keeper is not None:
                 await asyncio.to_thread(keeper.remove_now)
             elif self._is_up() or (wipe and self.has_folder and self.folder.exists()):
-                await asyncio.to_thread(boot.stop, self.folder, wipe=wipe)
+                await asyncio.to_thread(stop, self.folder, wipe=wipe)
 
     def _is_up(self) -> bool:
         return self.has_folder and self.world.layout.is_up()
@@ -391,7 +331,8 @@ class RunningCluster:
             return running
         from capstan.connection.apiserver_order import best_first
 
-        return await best_first(self, running, hosts)
+        rules = await self.world.rules_in_force()
+        return await best_first(running, hosts, self.spec, rules, await self.store())
 
     async def require_running(self, host: str) -> None:
         """UsageError if `host` cannot answer, at once instead of after a timeout."""
@@ -403,12 +344,12 @@ class RunningCluster:
 
     async def inject(self, entry: Entry, place: str) -> ActionResult:
         """Carries out an entry, and leaves its fault in force even when this object is closed."""
-        from capstan.connection.context import SimulatedContext
+        from capstan.execution.standing import StandingContext
         from capstan.nemesis.injector import out_of_reach
 
         self.live  # noqa: B018  (UsageError if it is closed)
         result = await self.injector.inject(entry, place)
-        if isinstance(self.context, SimulatedContext):
+        if isinstance(self.context, StandingContext) and not self.has_folder:
             self.context.injected.append(result)
         warn_of(result, out_of_reach(result.hits))
         return result
@@ -453,77 +394,8 @@ async def connect_world(where: Path) -> RemoteWorld:
     return await ProcWorld.connect(where)
 
 
-async def run_until(running: RunningCluster, condition: str, within: float) -> None:
-    """Stops a simulated cluster, and moves it until a condition holds. Raises UsageError with what was seen instead."""
-    from capstan.connection.context import LiveContext
-    from capstan.connection.waiting import wait_for
-    from capstan.nemesis.injector import Injector
-    from capstan.simulation.client.world import SimulatedWorld
-    from capstan.simulation.files import seconds_text
-
-    injector = Injector(LiveContext(running))
-    await injector.read({"await": condition}, "until")  # a mistake must not stop the cluster
-    await running.world.call("stop")
-    world = running.world
-    assert isinstance(world, SimulatedWorld)
-    halted = asyncio.get_running_loop().create_future()
-    world.on_halt = lambda: None if halted.done() else halted.set_result(None)
-    with world.in_cluster_time():
-        waiting = asyncio.create_task(wait_for(injector, condition, within))
-        try:
-            await asyncio.wait((waiting, halted, world.link.ended), return_when=asyncio.FIRST_COMPLETED)
-        finally:
-            waiting.cancel()
-            await asyncio.wait([waiting])
-    error = None if waiting.cancelled() else waiting.exception()
-    if world.link.is_lost:
-        raise world.link.why_lost()
-    if waiting.cancelled():
-        text = f"another command has stopped the time at {seconds_text(world.time())}, before the condition held"
-        raise UsageError(text, place="until", remedy="give this command again to go on", status=1)
-    if isinstance(error, AssertionError):
-        raise UsageError(str(error), status=1)
-    waiting.result()
-
-
-@asynccontextmanager
-async def opened(name: str, seed: int = 0, typed: str = "") -> AsyncIterator[RunningCluster]:
-    """Gives a command the nearest cluster of that name. What the command injects stays in force."""
-    async with RunningCluster.named(name, observer=True) as running:
-        running.prepare_actions(seed, attends=False)
-        running.context.typed = typed
-        yield running
-
-
 def warn_of(result: ActionResult, missed: Mapping[str, str]) -> None:
     from capstan.nemesis.injector import describe_missed
 
     for line in describe_missed(missed):
         notice(f"warning: {result.name}: {line}")
-
-
-def place(name: str | None, directory: PathLike | None) -> tuple[Path, Keeper | None]:
-    """Returns the folder of a new cluster, and its keeper if the cluster is temporary."""
-    import tempfile
-
-    from capstan.lifecycle.keeper import Keeper
-
-    if not isinstance(name, str | None) or not isinstance(directory, str | os.PathLike | None):
-        raise UsageError(
-            "the first arguments are a name and a directory", place="up", remedy="up(masters=3, workers=2)"
-        )
-    if name is not None or directory is not None:
-        return folder("dev" if name is None else name, Path(directory or ".")), None
-    top = Path(tempfile.mkdtemp(prefix="capstan-"))
-    return folder("dev", top), Keeper(folder("dev", top), top)
-
-
-async def plan_boot(where: Path, flags: Mapping[str, Any]) -> boot.Boot:
-    from capstan.lifecycle import boot
-    from cluster.base import compiled
-
-    try:
-        return boot.plan(where, flags)
-    except compiled.PlainCoresNeeded:
-        remedy = f"run this program without {compiled.VARIABLE}={compiled.COMPILED}"
-        raise UsageError("your own components need plain cores", place="replace", remedy=remedy) from None

@@ -1,12 +1,16 @@
 """The context of a cluster that stands by itself, without a scenario."""
 
 import math
+from typing import TYPE_CHECKING
 
 from capstan.execution.context import SIM, RunContext, RunEnvironment
 from capstan.execution.recording.run_log import RunLog
 from capstan.scenario.model import Scenario
 from cluster.config.spec import ClusterSpec
 from cluster.world.interface import Spec, World
+
+if TYPE_CHECKING:
+    from capstan.nemesis.actions.action import ActionResult
 
 
 class StandingContext(RunContext):
@@ -16,6 +20,8 @@ class StandingContext(RunContext):
         began = world.time()
         log = RunLog(lambda: world.time() - began)
         super().__init__(world, Scenario("", "", ""), spec, environment, seed, log, deadline=math.inf)
+        self.injected: list[ActionResult] = []
+        """The faults that its user has injected, if it is simulated in this process."""
 
     @property
     def is_shared(self) -> bool:

@@ -1,4 +1,4 @@
-"""Starts and stops clusters of processes: the one boot sequence of `up`, the tour, the gym and the Python API."""
+"""Starts clusters of processes: the one boot sequence of `up`, the tour, the gym and the Python API."""
 
 import asyncio
 import atexit
@@ -37,7 +37,7 @@ from cluster.base.files.listing import entries
 from cluster.config.address_plan import LOOPBACK
 from cluster.config.addresses import BALANCER, machine_ip
 from cluster.config.spec import OWN_KEY_SPACE, REPAIRED_RAFTOS, ClusterSpec
-from cluster.proc.launch import clear_up, down, end_orphans, is_running, launch, take_folder
+from cluster.proc.launch import down, end_orphans, is_running, launch, take_folder
 from cluster.proc.layout import Layout
 from cluster.proc.ownership import refuse_foreign_folder
 from cluster.proc.platform import IS_LINUX, offering_the_simulator
@@ -287,30 +287,6 @@ async def _install_addons(connected: RunningCluster) -> None:
         from cluster.addons import ingress
 
         await install_or_warn(await connected.client(), ingress.NAME, ingress.objects(spec))
-
-
-def stop(where: Path, *, wipe: bool = False) -> None:
-    """Ends every process of a cluster; `wipe` deletes its files too, as is always done for a simulated one.
-
-    Raises UsageError if there is nothing to do."""
-    Layout.of(where).refuse_member("does not stop alone", "federation down")
-    if is_simulated(where):
-        return simulator.stop(Layout.of(where))
-    if not is_running(Layout.of(where)):
-        if not _is_cluster(where):
-            raise UsageError(f"there is no cluster {where.name!r} here", remedy="nothing to stop", status=1)
-        if not wipe:
-            Layout.of(where).refuse_newer()
-            clear_up(Layout.of(where))
-            remedy = f"{suggest(where, 'down --wipe')} deletes its files"
-            raise UsageError(f"cluster {where.name!r} is down already", remedy=remedy, status=1)
-    down(where, wipe=wipe)
-
-
-def _is_cluster(where: Path) -> bool:
-    """Other folders beside those of clusters hold runs and reports."""
-    names = {path.name for path in entries(where)} if where.is_dir() else None
-    return names is not None and (not names or not names.isdisjoint((SPEC, "VERSION", "lock", "data", PKI)))
 
 
 @cache

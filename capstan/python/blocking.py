@@ -6,9 +6,9 @@ from collections.abc import Callable, Coroutine, Mapping
 from pathlib import Path
 from typing import Any, Concatenate, Self
 
-from capstan.connection import waiting
+from capstan.connection import opening, waiting
 from capstan.connection.loops import Caller, ThreadLoop, VirtualLoop
-from capstan.connection.running_cluster import TIMEOUT, PathLike, RunningCluster
+from capstan.connection.running_cluster import TIMEOUT, PathLike
 from capstan.execution.timer_phases import phases_named
 from capstan.lifecycle.long_lived import long_lived
 from capstan.lifecycle.options.simulated_spec import spec_for
@@ -119,7 +119,7 @@ class Cluster:
         phases = phases_named(timer_phases, seed)
 
         async def start() -> AsyncCluster:
-            return AsyncCluster(await RunningCluster.simulated(loop.world, spec_for(options), phases))
+            return AsyncCluster(await opening.simulated(loop.world, spec_for(options), phases))
 
         with long_lived(), deferring():
             loop = VirtualLoop(seed)

@@ -8,9 +8,9 @@ from functools import partial, wraps
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
-from capstan.connection import changes, waiting
+from capstan.connection import changes, opening, waiting
 from capstan.connection.context import LiveContext, SimulatedContext
-from capstan.connection.running_cluster import TIMEOUT, PathLike, RunningCluster, place, plan_boot, warn_of
+from capstan.connection.running_cluster import TIMEOUT, PathLike, RunningCluster, warn_of
 from capstan.execution.cluster_hosts import wait_nodes_ready
 from capstan.execution.timer_phases import phases_named
 from capstan.lifecycle.options.simulated_spec import spec_for
@@ -163,7 +163,7 @@ class AsyncCluster:
         from capstan.lifecycle.options import options
 
         flags = options.from_keywords(given)
-        return cls(await RunningCluster.start(*place(name, directory), lambda where: plan_boot(where, flags)))
+        return cls(await opening.start(*opening.place(name, directory), lambda where: opening.plan_boot(where, flags)))
 
     @classmethod
     async def restore(
@@ -178,14 +178,14 @@ class AsyncCluster:
                 notice(line)
             if "kept" in done:
                 notice(f"the replaced data is kept in {done['kept']} until you remove that folder")
-            return await plan_boot(where, {})
+            return await opening.plan_boot(where, {})
 
-        return cls(await RunningCluster.start(*place(name, directory), restored))
+        return cls(await opening.start(*opening.place(name, directory), restored))
 
     @classmethod
     async def connect(cls, name: str = "dev", directory: PathLike = ".") -> Self:
         """Connects to the cluster that is up in `DIRECTORY/.capstan/NAME`, as `capstan up` starts one."""
-        return cls(await RunningCluster.connect(name, directory))
+        return cls(await opening.connect(name, directory))
 
     @classmethod
     def simulate[T](
@@ -195,7 +195,7 @@ class AsyncCluster:
         from capstan.connection import loops
 
         async def start(world: SimWorld) -> Self:
-            return cls(await RunningCluster.simulated(world, spec_for(given), phases_named(timer_phases, seed)))
+            return cls(await opening.simulated(world, spec_for(given), phases_named(timer_phases, seed)))
 
         return loops.simulate(seed, start, main)
 
@@ -385,7 +385,7 @@ class AsyncCluster:
         return state
 
     async def _reconnect(self) -> None:
-        await self._running.reconnect()
+        await opening.reconnect(self._running)
         with self._running.world.in_cluster_time(drives=False):
             for fault in self._running.faults:
                 if isinstance(fault, AsyncFault):

@@ -6,9 +6,10 @@ from collections.abc import Coroutine, Sequence
 from pathlib import Path
 from typing import Any, Self
 
+from capstan.connection import opening
 from capstan.connection.cluster_folder import folder
 from capstan.connection.loops import ThreadLoop
-from capstan.connection.running_cluster import TIMEOUT, RunningCluster, plan_boot
+from capstan.connection.running_cluster import TIMEOUT
 from capstan.execution.cluster_hosts import wait_nodes_ready
 from capstan.lifecycle.keeper import Keeper
 from capstan.lifecycle.options import options
@@ -54,7 +55,9 @@ class Cluster(blocking.Cluster):
 
     async def _start(self, flags: dict[str, Any]) -> AsyncCluster:
         keeper = Keeper(self.folder, self.folder)
-        self._running = cluster = await RunningCluster.start(self.folder, keeper, lambda where: plan_boot(where, flags))
+        self._running = cluster = await opening.start(
+            self.folder, keeper, lambda where: opening.plan_boot(where, flags)
+        )
         try:
             self.world, self.client = cluster.world, await cluster.context.client()
             self._baseline = Baseline(self.client)

@@ -4,7 +4,8 @@ import math
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from capstan.connection.running_cluster import RunningCluster, run_until
+from capstan.connection.opening import run_until
+from capstan.connection.running_cluster import RunningCluster
 from capstan.simulation.control import FASTEST, STEP_LIMIT, TimeControl, TimeState, with_events
 from capstan.simulation.server.steps import DECISIONS, MESSAGE, SENDING
 from capstan.ui.clicks import command_line

@@ -6,6 +6,7 @@ so its command line has its name and its folder (`spawned_arguments`).
 """
 
 import os
+import re
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
@@ -20,8 +21,8 @@ if TYPE_CHECKING:
 FORK_SERVER, SUPERVISOR = "fork-server", "supervisor"
 SPAWNED = f"{__package__}.spawned"
 """The module that each process of a cluster runs where none is forked."""
-_PROGRAM = str(__package__).encode()
-"""The module that a cluster's first process runs."""
+_PROGRAM = re.compile(rb"\0-m\0cluster[\w.]*\.proc\0")
+"""The module that a cluster's first process runs, wherever it lay when the cluster was started."""
 _DELETED = " (deleted)"
 
 
@@ -94,7 +95,7 @@ def _named_roots(wanted: str | None) -> Iterator[RootProcess]:
             name = Path(f"/proc/{pid}/comm").read_text(errors="replace").strip()
             if name not in (FORK_SERVER, SUPERVISOR):
                 continue
-            ours = _PROGRAM in Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0")
+            ours = _PROGRAM.search(Path(f"/proc/{pid}/cmdline").read_bytes())
             # In another container the same path is another folder.
             if ours and os.path.samefile(f"/proc/{pid}/root", "/"):
                 if wanted or os.stat(f"/proc/{pid}/cwd").st_uid == os.geteuid():

@@ -8,7 +8,7 @@ import pytest
 
 import capstan
 from capstan.checkers.registry import CHECKS, evaluate
-from capstan.connection.running_cluster import RunningCluster
+from capstan.connection import opening
 from capstan.execution.runner import simulate
 from capstan.history.host_states import state_changes, states_at, value_changes
 from capstan.lifecycle.options.simulated_spec import spec_for
@@ -146,7 +146,7 @@ def test_other_engines_refuse_the_options_of_our_raft(engine):
 def test_given_writes_are_applied_and_outlast_a_restart():
     async def main(world):
         spec = spec_for({"only": "store", "store_option": {"logs": "1 2:x=7 / 1 2:x=7 / 1"}})
-        cluster = await RunningCluster.simulated(world, spec)
+        cluster = await opening.simulated(world, spec)
         await asyncio.sleep(2)
         for member in cluster.context.members:
             await world.crash(member)

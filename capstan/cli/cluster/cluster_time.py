@@ -126,7 +126,7 @@ async def until_command(condition: tuple[str, ...], within: str, cluster: str, o
     time until node worker-1 is NotReady
 
     Exit status 1 if it does not hold in time."""
-    from capstan.connection.running_cluster import run_until  # a slow import that a step does without
+    from capstan.connection.opening import run_until  # a slow import that a step does without
 
     limit = parse_duration(within, place="--within")
     async with RunningCluster.named(cluster, observer=True, time="real") as running:

@@ -19,7 +19,8 @@ from capstan.cli import output as out
 from capstan.cli.cluster.traffic import warn_of_unreached
 from capstan.cli.session import command
 from capstan.connection.cluster_folder import hides_faults, suggest
-from capstan.connection.running_cluster import RunningCluster, opened
+from capstan.connection.opening import opened
+from capstan.connection.running_cluster import RunningCluster
 from capstan.lifecycle.startup import wait_started
 from capstan.nemesis.actions.action import ActionResult
 from capstan.nemesis.evidence import describe_changes, rule_links

@@ -231,7 +231,7 @@ async def node_command(action: str, machine: str | None, wait: bool, cluster: st
     node add [worker-3]          start a new machine; it joins as a Node
     node remove worker-3         stop it, and delete its Node"""
     # These are slow imports that `up` does without.
-    from capstan.connection.running_cluster import opened
+    from capstan.connection.opening import opened
     from capstan.python.handle import AsyncCluster
 
     if action == "remove" and machine is None:

@@ -11,7 +11,7 @@ import click
 from capstan.checkers.volume_losses import describe_losses
 from capstan.cli.cluster.traffic import warn_of_unreached
 from capstan.cli.session import command
-from capstan.connection.running_cluster import opened
+from capstan.connection.opening import opened
 from capstan.execution.recording.run_log import RunLog
 from capstan.nemesis.actions.action import ActionResult
 from capstan.nemesis.live.faults import new_seed

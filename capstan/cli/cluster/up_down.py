@@ -6,7 +6,7 @@ from contextlib import suppress
 import click
 
 from capstan.connection.cluster_folder import folder, load_spec, suggest
-from capstan.lifecycle import boot
+from capstan.lifecycle import shutdown
 from capstan.lifecycle.subfolders import refuse_from_below
 from capstan.lifecycle.whereabouts import others_than, reminder
 from capstan.output.notices import notice
@@ -32,7 +32,7 @@ def take_down(cluster: str, wipe: bool) -> None:
     with suppress(UsageError):  # a damaged folder can be wiped too
         outside = wipe and load_spec(where).etcd is not None
     try:
-        boot.stop(where, wipe=wipe)
+        shutdown.stop(where, wipe=wipe)
     except UsageError as error:
         if not is_running(Layout.of(where)):
             error.remedy = "\n".join([error.remedy, *reminder(others_than(where))])

@@ -16,12 +16,13 @@ import click
 from capstan.cli import output as out
 from capstan.cli.typed_line import StartsByDefault
 from capstan.connection.cluster_folder import folder, own_folder, suggest
-from capstan.connection.running_cluster import RunningCluster, opened
+from capstan.connection.opening import opened
+from capstan.connection.running_cluster import RunningCluster
 from capstan.gym import moves, shop, state
 from capstan.gym.catalogue import AREAS, GRADES, PARTS, catalogue, choose
 from capstan.gym.health import SYMPTOMS, examine
 from capstan.gym.round import ANSWERS, Answer, Round
-from capstan.lifecycle import boot
+from capstan.lifecycle import boot, shutdown
 from capstan.lifecycle.options.option_names import cluster_option
 from capstan.lifecycle.options.runtime_choice import default_runtime
 from capstan.lifecycle.options.subnets import free_subnet
@@ -92,7 +93,7 @@ async def start_command(
             else:
                 await state.catch_up(running)
     except BaseException:
-        boot.stop(where)
+        shutdown.stop(where)
         raise
     kubeconfig = where / "kubeconfig"
     if output == "json":
@@ -128,7 +129,7 @@ def _clear(where: Path) -> None:
         )
     if (where / state.OPEN).exists() and is_running(Layout.of(where)):
         raise UsageError("a round is open", remedy=f"finish it, or `{state.gym_words(where, 'give-up')}`")
-    boot.stop(where, wipe=True)
+    shutdown.stop(where, wipe=True)
 
 
 async def _open_shop(cluster: RunningCluster) -> None:

@@ -143,7 +143,7 @@ async def _restore_running(
     cluster: str, file: Path, keys: Path | None, bump: int | None, masters: int, subnet: int
 ) -> dict[str, Any]:
     from capstan.backups.live_restore import restore_in_place
-    from capstan.connection.running_cluster import opened  # the other commands do without these imports
+    from capstan.connection.opening import opened  # the other commands do without these imports
 
     if keys is not None:
         remedy = f"run {suggest(own_folder(cluster), 'secrets import COPY')} first, and restart the apiservers"

@@ -7,7 +7,8 @@ import click
 from capstan.cli import output as out
 from capstan.cli.session import command
 from capstan.connection import changes
-from capstan.connection.running_cluster import RunningCluster, opened
+from capstan.connection.opening import opened
+from capstan.connection.running_cluster import RunningCluster
 from capstan.connection.store_clients import raft_only
 from capstan.python.handle import AsyncCluster
 from cluster.base.errors import UsageError
@@ -34,7 +35,7 @@ _limit = click.option(
 
 
 def _named(context: click.Context, parameter: click.Parameter, name: str) -> str:
-    if not name:  # the library would choose one
+    if not name:  # Capstan would choose one
         raise UsageError("'' is not a member's name", place="store member", remedy="store-N, such as store-3")
     return name
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from capstan.cli.tour_parts.report import TourReport
+from capstan.connection import opening
 from capstan.connection.running_cluster import RunningCluster
 from capstan.lifecycle import boot
 from capstan.lifecycle.options import options
@@ -123,7 +124,7 @@ async def simulated_stage(tour: TourReport, world: SimWorld, store: str = "raft"
     spec = options.simulated_spec({"store": store})
     tour.title(f"1 Start a simulated cluster of {spec.masters} masters and {spec.workers} workers")
     began = world.time()
-    running = await RunningCluster.simulated(world, spec)
+    running = await opening.simulated(world, spec)
     seconds, hosts = world.time() - began, await world.host_statuses()
     machines = {placed.name: placed.machine for placed in placements(spec)}
     _show_machines(tour, machines)

@@ -5,6 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
+from capstan.connection import opening
 from capstan.connection.cluster_folder import load_members, nearest
 from capstan.connection.context import LiveContext, SimulatedContext
 from capstan.connection.running_cluster import TIMEOUT, PathLike, RunningCluster
@@ -55,7 +56,7 @@ class Processes(_World):
     @classmethod
     async def connect(cls, name: str, directory: PathLike) -> Self:
         processes.require_hub(nearest(name, Path(directory)))
-        world = cls(await RunningCluster.connect(name, directory))
+        world = cls(await opening.connect(name, directory))
         await world.refresh()
         return world
 
@@ -75,7 +76,7 @@ class Processes(_World):
         for name in self.members.keys() - now.keys():
             await self._forget(name)
         for name in (name for name in now if name not in self.members):
-            self.members[name] = await RunningCluster.connect(name, self.hub.directory)
+            self.members[name] = await opening.connect(name, self.hub.directory)
 
     def save(self, federation: FederationMembers) -> None:
         self._context.change(lambda spec: replace(spec, federation=federation))
@@ -99,7 +100,7 @@ class Simulation(_World):
     async def start(cls, world: SimWorld, request: Request, phases: TimerPhases = SHARED) -> Self:
         federation = request.federation()
         spec = options.simulated_spec({"masters": 1, **request.hub_keywords(), "workers": 0})
-        self = cls(await RunningCluster.simulated(world, replace(spec, federation=federation), phases))
+        self = cls(await opening.simulated(world, replace(spec, federation=federation), phases))
         hub = await self.hub.live.client()
         for name, member in federation.members.items():
             own, _ = await self.spec_for(name, member)

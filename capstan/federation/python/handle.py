@@ -7,7 +7,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Self
 
 from capstan.connection import waiting
-from capstan.connection.running_cluster import PathLike, RunningCluster, place
+from capstan.connection.opening import place
+from capstan.connection.running_cluster import PathLike, RunningCluster
 from capstan.execution.timer_phases import phases_named
 from capstan.federation.lifecycle import processes, registration, request
 from capstan.federation.lifecycle.status import MemberStatus, describe

@@ -12,7 +12,6 @@ from functools import partial
 from typing import Any
 
 from capstan.nemesis.actions.action import ActionContext, ActionResult
-from capstan.nemesis.live.faults import joint_id
 from capstan.nemesis.named_faults import Act, Name, NamedFaults, undo
 from capstan.scenario.model import Step
 from capstan.simulation.noting import noted_step
@@ -45,7 +44,7 @@ class SharedCustody(NamedFaults):
             self._announced.pop(name["key"], None)
         if result.id and self._attends:
             self._attend(name, result)
-        if id := joint_id(result):
+        if id := _joint_id(result):
             await self._unite(id, result)
         return result
 
@@ -118,3 +117,9 @@ async def _undo_when_asked(world: World, key: str, result: ActionResult) -> None
                     return
                 if all(row["id"] != result.id for row in faults_in(await world.call("status"))):
                     return
+
+
+def _joint_id(result: ActionResult) -> str:
+    """Returns the ID for a lasting fault that is just several rules, such as f1-f5, or "" for any other."""
+    is_several = len(result.rules) > 1 and result.undo is not None and not result.id
+    return f"{result.rules[0]}-{result.rules[-1]}" if is_several else ""

@@ -10,7 +10,6 @@ from capstan.connection.cluster_folder import hides_faults
 from capstan.connection.context import LiveContext
 from capstan.connection.running_cluster import RunningCluster
 from capstan.execution.context import RunContext
-from capstan.nemesis.actions.action import ActionResult
 from capstan.nemesis.cordons import lift
 from capstan.nemesis.live.fault_list import Row, spec_of
 from capstan.nemesis.named_faults import UNDO_TIMEOUT
@@ -23,12 +22,6 @@ from cluster.config.name_ranges import listed
 from cluster.faults.held.listing import by_fault, faults_in
 from cluster.world.choices import HEAL, TIME, Choice, Moment
 from cluster.world.interface import World
-
-
-def joint_id(result: ActionResult) -> str:
-    """Returns the ID for a lasting fault that is just several rules, such as f1-f5, or "" for any other."""
-    is_several = len(result.rules) > 1 and result.undo is not None and not result.id
-    return f"{result.rules[0]}-{result.rules[-1]}" if is_several else ""
 
 
 def lasts_no_time(option: str) -> UsageError:

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from capstan.connection.running_cluster import RunningCluster
+from capstan.connection import opening
 from capstan.execution.timer_phases import TimerPhases
 from capstan.why.gathering.simulated_evidence import evidence_of_simulation
 from capstan.why.replay.inputs import inputs_in
@@ -36,7 +36,7 @@ class WorldRecording:
             raise Undecided("the cluster has had more inputs than it keeps")
         with SimWorld(self._seed, tolerate_exits=True) as world:
             world.trace_inputs().placements.follow(self.inputs.placements)
-            cluster = world.run(RunningCluster.simulated(world, self._spec, self._phases))
+            cluster = world.run(opening.simulated(world, self._spec, self._phases))
             cluster.context.custody = None  # the repeater ends the faults
             repeater, end = Repeater(world, cluster.context), end_for(questions, self._now)
             start(world, repeater.repeat(omission.applied_to(self.inputs.all), self.inputs.chances))

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from capstan.connection.running_cluster import RunningCluster
+from capstan.connection import opening
 from capstan.nemesis.injector import undo
 from capstan.why.gathering.simulated_evidence import evidence_of_simulation
 from capstan.why.standing import evidence_of_world
@@ -22,7 +22,7 @@ NODE = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "x"}}
 
 def evidence_after(play):
     async def scenario():
-        cluster = await RunningCluster.simulated(world, ClusterSpec(workers=1, timing=Timing(store_retransmit=0.2)))
+        cluster = await opening.simulated(world, ClusterSpec(workers=1, timing=Timing(store_retransmit=0.2)))
         await play(world, cluster)
         return evidence_of_simulation(cluster.context)
 

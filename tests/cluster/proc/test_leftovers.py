@@ -7,7 +7,7 @@ from contextlib import chdir
 
 import pytest
 
-from capstan.lifecycle import boot
+from capstan.lifecycle import shutdown
 from cluster.base.errors import UsageError
 from cluster.proc.launch import clear_up
 from cluster.proc.layout import Layout
@@ -36,7 +36,7 @@ def mode_of(path):
 
 def stop(layout):
     with pytest.raises(UsageError, match="is down already"):
-        boot.stop(layout.root)
+        shutdown.stop(layout.root)
 
 
 def leave_layer(folder):

@@ -114,7 +114,7 @@ def world(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> RecordingWorld:
             return SimpleNamespace(list=listed)
 
     world.layout = Layout.of(tmp_path)
-    monkeypatch.setattr("capstan.connection.running_cluster.RunningCluster", Recorded)
+    monkeypatch.setattr("capstan.connection.opening.RunningCluster", Recorded)
     monkeypatch.setattr("capstan.connection.context.LiveContext.store", lambda context: context.running.store())
     return world
 
