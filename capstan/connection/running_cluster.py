@@ -178,7 +178,7 @@ class RunningCluster:
                 await self._disconnect()
 
     def check_may_delete(self, *words: str) -> None:
-        """Raises UsageError if the cluster lies above the folder from which it was found. `words` are the command that may."""
+        """Raises UsageError if the cluster was found from a folder below. `words` are the command that may."""
         from capstan.lifecycle.subfolders import refuse_from_below
 
         if self.found_from is not None:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 FORK_SERVER, SUPERVISOR = "fork-server", "supervisor"
 SPAWNED = f"{__package__}.spawned"
 """The module that each process of a cluster runs where none is forked."""
-_PROGRAM = re.compile(rb"\0-m\0cluster[\w.]*\.proc\0")
+_PROGRAM = re.compile(rb"\0cluster[\w.]*\.proc\0")
 """The module that a cluster's first process runs, wherever it lay when the cluster was started."""
 _DELETED = " (deleted)"
 
