@@ -120,6 +120,7 @@ def run_scenario(scenario: Callable[[Setup], Awaitable[None]], drain: float = WI
     asyncio.run(main())
 
 
+@pytest.mark.fast
 def test_failover_to_the_next_apiserver() -> None:
     async def scenario(setup: Setup) -> None:
         assert [await setup.hello() for _ in range(3)] == ["a hello\n"] * 3
@@ -174,6 +175,7 @@ def test_a_busy_apiserver_keeps_its_connections_and_the_last_one_is_waited_for()
     run_scenario(scenario, silence=1.0)
 
 
+@pytest.mark.fast
 def test_connections_end_and_are_refused_if_no_apiserver_is_ready() -> None:
     async def scenario(setup: Setup) -> None:
         reader, writer = await setup.dial()
@@ -194,6 +196,7 @@ def test_connections_end_and_are_refused_if_no_apiserver_is_ready() -> None:
     run_scenario(scenario, drain=0.1)
 
 
+@pytest.mark.fast
 def test_an_unready_apiserver_gets_no_new_connections() -> None:
     async def scenario(setup: Setup) -> None:
         reader, writer = await setup.dial()
@@ -212,6 +215,7 @@ def test_an_unready_apiserver_gets_no_new_connections() -> None:
     run_scenario(scenario)
 
 
+@pytest.mark.fast
 def test_partitions_and_half_closed_connections() -> None:
     async def scenario(setup: Setup) -> None:
         reader, writer = await setup.dial()
@@ -234,6 +238,7 @@ def test_partitions_and_half_closed_connections() -> None:
     run_scenario(scenario)
 
 
+@pytest.mark.fast
 def test_bytes_keep_their_order_when_the_receiver_falls_behind_and_catches_up() -> None:
     async def scenario(setup: Setup) -> None:
         reader, writer = await setup.dial()
@@ -246,6 +251,7 @@ def test_bytes_keep_their_order_when_the_receiver_falls_behind_and_catches_up() 
     run_scenario(scenario)
 
 
+@pytest.mark.fast
 def test_a_write_to_a_connection_that_has_just_been_closed_ends_no_watch(monkeypatch: pytest.MonkeyPatch) -> None:
     """uvloop answers it with a RuntimeError; it was the end of the balancer."""
     dialled = 0

@@ -74,6 +74,7 @@ def directory():
         yield directory
 
 
+@pytest.mark.fast
 def test_a_host_that_fails_to_start_keeps_its_disk(directory):
     async def scenario(world):
         world.layout.data("kept").mkdir()
@@ -99,6 +100,7 @@ def test_old_journals_are_removed_but_not_during_a_run(directory):
     play(directory, scenario)
 
 
+@pytest.mark.fast
 def test_a_journal_that_cannot_be_written_ends_no_process_and_is_not_judged(directory):
     async def scenario(world):
         async def reported():

@@ -38,6 +38,7 @@ def play(count: int, workers: int, twice: frozenset[int] = frozenset(), **faults
     return tally
 
 
+@pytest.mark.fast
 def test_every_seed_has_one_result_and_no_process_is_left() -> None:
     tally = play(200, 2, frozenset({3, 77}))
     assert tally.outcomes == {"holds": 200}

@@ -28,6 +28,7 @@ def test_the_loops_time_is_true_time_scaled_and_never_jumps() -> None:
     run(body(), loop)
 
 
+@pytest.mark.fast
 def test_a_change_of_the_rate_applies_to_running_timers() -> None:
     loop = DriftingLoop()
     came: list[float] = []

@@ -217,6 +217,7 @@ def test_faults_are_the_same_through_every_entrance(rig, effects, entrance):
     assert rig.in_force() == set()
 
 
+@pytest.mark.fast
 def test_a_pod_is_paused_alike_through_every_entrance(rig):
     entry, found = {"pause": {"targets": "pod:idle", "containers": "c"}}, []
 
@@ -240,6 +241,7 @@ def test_a_pod_is_paused_alike_through_every_entrance(rig):
     assert found == [("container-pause", ["pod/default/idle"], ["c"], 1)] * 4
 
 
+@pytest.mark.fast
 def test_the_pause_of_a_worker_and_of_its_containers_is_one_fault(rig):
     rig.shell.run("pause", "worker-0")
     paused = rig.in_force()
@@ -251,6 +253,7 @@ def test_the_pause_of_a_worker_and_of_its_containers_is_one_fault(rig):
     assert rig.in_force() == set()
 
 
+@pytest.mark.fast
 def test_the_rules_of_a_pods_crash_loop_are_one_fault(rig):
     def rules():
         return {rule["id"] for rule in rig.shell.control("rules")}
@@ -267,6 +270,7 @@ def test_the_rules_of_a_pods_crash_loop_are_one_fault(rig):
     assert rig.in_force() == set()
 
 
+@pytest.mark.fast
 def test_the_page_and_commands_end_each_others_faults(rig):
     def shown():
         return {
@@ -288,6 +292,7 @@ def test_the_page_and_commands_end_each_others_faults(rig):
         assert rig.in_force() == set()
 
 
+@pytest.mark.fast
 def test_a_power_cut_of_a_pod_is_that_of_its_node(rig):
     spec = {"nodeName": "worker-4", "containers": [{"name": "c", "image": "busybox", "command": ["sleep", "1d"]}]}
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "aim"}}
@@ -299,6 +304,7 @@ def test_a_power_cut_of_a_pod_is_that_of_its_node(rig):
     assert rig.in_force() == set()
 
 
+@pytest.mark.fast
 def test_the_balancer_is_a_target_too(rig):
     with rig.cluster.kill("balancer-0"):
         assert rig.in_force() == {"balancer-0 dead"}
@@ -378,6 +384,7 @@ def test_the_table_has_every_action():
     assert {name for name in ACTION_FUNCTIONS if name not in reversible and name not in text} == elsewhere
 
 
+@pytest.mark.fast
 def test_the_alarm_is_the_same_through_every_entrance(rig):
     """It stands apart from the other faults, since it stops all writes."""
 
@@ -395,6 +402,7 @@ def test_the_alarm_is_the_same_through_every_entrance(rig):
     assert not raised()
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("entry", [{"loseDisk": {"targets": "store-0"}}, {"ambush": {"way": "vote"}}])
 def test_faults_of_the_simulator_are_refused_alike(rig, entry):
     with pytest.raises(UsageError, match="simulat"):
@@ -405,6 +413,7 @@ def test_faults_of_the_simulator_are_refused_alike(rig, entry):
     assert rig.in_force() == set()
 
 
+@pytest.mark.fast
 def test_a_drift_is_refused_alike_and_leaves_the_clock_alone(rig):
     entry, why = {"clockDrift": {"targets": "worker-0", "rate": 2}}, "drift"
     with pytest.raises(UsageError, match=why):

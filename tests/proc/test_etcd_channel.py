@@ -97,6 +97,7 @@ def test_maybe_applied(reply: Reply, code: int, acted: bool) -> None:
     play(reply, scenario)
 
 
+@pytest.mark.fast
 def test_an_incompletely_sent_request_is_not_applied() -> None:
     async def scenario(endpoint: Endpoint) -> None:
         channel = await open_to(endpoint)
@@ -106,6 +107,7 @@ def test_an_incompletely_sent_request_is_not_applied() -> None:
     play(nothing, scenario, hello=frame(SETTINGS, 0, 0, setting(4, 0)))
 
 
+@pytest.mark.fast
 def test_no_new_calls_after_goaway() -> None:
     async def scenario(endpoint: Endpoint) -> None:
         channel = await open_to(endpoint)
@@ -123,6 +125,7 @@ def test_no_new_calls_after_goaway() -> None:
     play(on(DATA, reply), scenario)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("hello", [b"", b"HTTP/1.1 400 Bad Request\r\n\r\n"], ids=["silent", "http/1.1"])
 def test_a_server_without_http2(hello: bytes) -> None:
     async def scenario(endpoint: Endpoint) -> None:
@@ -131,6 +134,7 @@ def test_a_server_without_http2(hello: bytes) -> None:
     play(nothing, scenario, hello=hello)
 
 
+@pytest.mark.fast
 def test_connection_refused() -> None:
     async def main() -> None:
         server = await asyncio.start_server(lambda reader, writer: None, "127.0.0.1", 0)
@@ -148,6 +152,7 @@ def _soon(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(channels, "PONG_WITHIN", 0.1)
 
 
+@pytest.mark.fast
 @pytest.mark.usefixtures("_soon")
 def test_a_server_that_does_not_answer_pings() -> None:
     async def scenario(endpoint: Endpoint) -> None:

@@ -131,6 +131,7 @@ def test_a_first_message_waits_for_a_slow_handshake_but_not_for_a_dead_host(monk
         play(directory, scenario)
 
 
+@pytest.mark.fast
 def test_a_host_that_listens_but_takes_nothing_is_not_said_to_be_down(monkeypatch):
     monkeypatch.setattr(peer_socket, "_HOLD_FOR_LISTENER", 0.0)
     monkeypatch.setattr(peer_socket, "HOLD", 0.0)
@@ -284,6 +285,7 @@ class LoneHost:
             each.close()
 
 
+@pytest.mark.fast
 def test_new_faults_apply_within_the_same_turn_of_the_loop(tmp_path: Path) -> None:
     async def body():
         with closing(LoneHost(tmp_path)) as host:
@@ -341,6 +343,7 @@ def test_no_delivery_falls_into_a_cut_wherever_the_receiver_was_stopped(tmp_path
     gc.collect()
 
 
+@pytest.mark.fast
 def test_a_fault_that_did_not_fit_into_the_socket_of_a_paused_process_is_waited_for(tmp_path, monkeypatch):
     async def body():
         with closing(LoneHost(tmp_path)) as host:
@@ -358,6 +361,7 @@ def test_a_fault_that_did_not_fit_into_the_socket_of_a_paused_process_is_waited_
     asyncio.run(body())
 
 
+@pytest.mark.fast
 def test_a_supervisor_that_stands_still_is_waited_for_only_once(tmp_path, monkeypatch):
     async def body():
         with closing(LoneHost(tmp_path)) as host:

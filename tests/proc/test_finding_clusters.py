@@ -29,6 +29,7 @@ def stop_words(top):
     return shlex.join(("-C", str(top / "my project"), "down"))
 
 
+@pytest.mark.fast
 def test_commands_in_another_folder_say_what_runs(top):
     elsewhere = Shell(top / "elsewhere")
     for words, status in ((["status"], 1), (["down"], 1), (["down", "--wipe"], 1), (["doctor"], 0)):
@@ -38,6 +39,7 @@ def test_commands_in_another_folder_say_what_runs(top):
         assert stop_words(top) not in done.out
 
 
+@pytest.mark.fast
 def test_ctrl_c_in_the_live_page_says_that_the_cluster_still_runs(top):
     with Shell(top / "my project/docs").start("ui", "--no-open") as page:
         assert "the live page" in page.stdout.readline()
@@ -45,6 +47,7 @@ def test_ctrl_c_in_the_live_page_says_that_the_cluster_still_runs(top):
         assert stop_words(top) in page.end()
 
 
+@pytest.mark.fast
 def test_python_connects_from_a_subfolder_but_does_not_wipe(top):
     cluster = Cluster.connect(directory=top / "my project/docs")
     assert cluster.folder == top / "my project/.capstan/dev"
@@ -64,6 +67,7 @@ def test_a_script_that_wipes_and_starts_in_a_subfolder_gets_a_cluster_of_its_own
     assert script.data("doctor")["state"] == "up"
 
 
+@pytest.mark.fast
 def test_ls_lists_a_running_cluster_without_a_note_of_it_and_its_command_stops_it(top):
     (note,) = (link for link in (top / "state/capstan/clusters").iterdir() if link.exists())
     note.rename(top / "note")

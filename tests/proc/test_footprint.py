@@ -33,6 +33,7 @@ def write(to, number):
     to.flush()
 
 
+@pytest.mark.fast
 def test_three_boots_of_a_host_and_twenty_commands_are_kept(layout):
     boots = BootCounter(layout)
     layout.log("h").touch()
@@ -48,6 +49,7 @@ def test_three_boots_of_a_host_and_twenty_commands_are_kept(layout):
     assert (boots.next("h"), boots.next("new")) == (12, 1)
 
 
+@pytest.mark.fast
 def test_the_oldest_parts_of_a_journal_go_first_and_the_open_one_never(layout):
     to = journal.Journal(layout.journal("h", 1), cap=1, numbered=True)
     for number in range(12):
@@ -61,6 +63,7 @@ def test_the_oldest_parts_of_a_journal_go_first_and_the_open_one_never(layout):
     to.close()
 
 
+@pytest.mark.fast
 def test_a_journal_goes_on_after_a_full_disk_has_torn_a_record(layout, monkeypatch):
     errors, real, room = [], os.write, [5]
 
@@ -116,6 +119,7 @@ def test_runs_are_limited_by_number_and_by_size(tmp_path):
     assert run_folders.new_folder(tmp_path, "r").name == "r-103"
 
 
+@pytest.mark.fast
 def test_runs_of_the_user_and_runs_that_go_on_are_never_removed(tmp_path):
     renamed, copied, parent, running, _ = runs(tmp_path, 5)
     renamed.rename(tmp_path / "renamed")

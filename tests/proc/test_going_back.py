@@ -78,6 +78,7 @@ def test_each_command_of_one_instant_is_undone_alone(cluster):
     undo_each(cluster, "poweroff worker-0", "isolate worker-1", "heal --all", "create configmap one", "kill proxy-0")
 
 
+@pytest.mark.fast
 def test_what_was_refused_or_has_happened_by_itself_is_no_command(cluster):
     before = texts(cluster)
     cluster.run("time", "run", "1")
@@ -112,6 +113,7 @@ def test_a_run_of_helm_is_undone_as_a_whole(cluster):
     undo_each(cluster, upgrade, upgrade)
 
 
+@pytest.mark.fast
 def test_each_call_in_python_is_undone_alone(cluster):
     before = texts(cluster)
     with capstan.Cluster.connect("dev", cluster.folder) as connected:
@@ -130,6 +132,7 @@ def test_each_call_in_python_is_undone_alone(cluster):
     assert texts(cluster) == before
 
 
+@pytest.mark.fast
 def test_each_click_is_undone_alone(cluster):
     before = texts(cluster)
     with serving(cluster) as ui:
@@ -185,6 +188,7 @@ def connect(shell, user=None):
     return closing(http.client.HTTPSConnection(endpoint["address"], endpoint["port"], context=context))
 
 
+@pytest.mark.fast
 def test_another_programs_writes_are_one_command_until_a_user_does_something_else(cluster):
     before = texts(cluster)
     with connect(cluster, "admin") as operator:
@@ -198,6 +202,7 @@ def test_another_programs_writes_are_one_command_until_a_user_does_something_els
         assert len(texts(cluster)) == len(before) + left
 
 
+@pytest.mark.fast
 def test_a_refused_request_is_not_kept(cluster):
     cluster.run("time")
     size = (cluster.home / INPUTS).stat().st_size
@@ -211,6 +216,7 @@ def test_a_refused_request_is_not_kept(cluster):
     assert (cluster.home / INPUTS).stat().st_size < size + 1000
 
 
+@pytest.mark.fast
 def test_of_two_undos_at_once_each_says_what_it_has_done(cluster):
     before = texts(cluster)
     cluster.run("pause", "proxy-0")
@@ -226,6 +232,7 @@ def test_of_two_undos_at_once_each_says_what_it_has_done(cluster):
         cluster.run("time", "back")
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("words", "other", "says"),
     [
@@ -242,6 +249,7 @@ def test_a_command_that_moves_the_time_ends_when_another_takes_it_over(cluster, 
         assert re.search(says, moving.end(status=1))
 
 
+@pytest.mark.fast
 def test_going_back_says_that_the_users_code_has_changed(counter):
     counter.run("time", "step", "200s")
     assert counter.data("time", "back", "1s")["problem"] == ""
@@ -276,6 +284,7 @@ def test_a_long_repetition_says_how_far_it_is_and_can_be_interrupted(counter):
     assert counter.data("time", "redo") == last
 
 
+@pytest.mark.fast
 def test_the_status_is_0_if_it_has_gone_back_and_cannot_keep_the_summary(counter):
     counter.run("time", "step", "5s")
     began = now(counter)
@@ -289,6 +298,7 @@ def test_time_without_a_verb_gives_the_real_error(tmp_path):
     assert "there is no cluster 'x'" in Shell(tmp_path).run("time", "--cluster", "x", status=1)
 
 
+@pytest.mark.fast
 def test_a_kill_after_is_saved_with_the_end_that_its_user_gave_it(cluster):
     with capstan.Cluster.connect("dev", cluster.folder) as connected:
         for messages, seconds in ((10**6, 1), (1, 3)):  # only the second one strikes

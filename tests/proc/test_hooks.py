@@ -73,6 +73,7 @@ def called(
     return asyncio.run(server(handler, ask))
 
 
+@pytest.mark.fast
 def test_a_url_and_a_service(tmp_path: Path, ca: CertificateKeyPair) -> None:
     server = Server(tmp_path, ca, "127.0.0.1")
     assert (
@@ -86,6 +87,7 @@ def test_a_url_and_a_service(tmp_path: Path, ca: CertificateKeyPair) -> None:
     assert named.asked[0][:2] == ("/check?timeout=5s", "hook.team.svc")
 
 
+@pytest.mark.fast
 def test_a_certificate_of_another_authority_or_name(tmp_path: Path, ca: CertificateKeyPair) -> None:
     server = Server(tmp_path, ca, "127.0.0.1")
     other = create_ca("others", NOW, 1).cert
@@ -114,6 +116,7 @@ def present_namesake(server: Server, folder: Path, ca: CertificateKeyPair, days:
     server.context.load_cert_chain(folder / "hook.pem")
 
 
+@pytest.mark.fast
 def test_a_certificate_with_the_subject_of_its_authority(tmp_path: Path, ca: CertificateKeyPair) -> None:
     server = Server(tmp_path, ca, "a.b.svc")
     impostor = create_ca("hooks", NOW, 1)
@@ -154,6 +157,7 @@ def test_such_a_certificate_is_still_verified(tmp_path: Path, ca: CertificateKey
     assert server.asked == []
 
 
+@pytest.mark.fast
 def test_an_unreachable_webhook(tmp_path: Path, ca: CertificateKeyPair) -> None:
     server = Server(tmp_path, ca, "127.0.0.1")
     with socket.socket() as closed:

@@ -111,6 +111,7 @@ async def connected(body=PATIENCE, write=PATIENCE, idle=PATIENCE):
     await eventually(lambda: not handlers.watches, within=PATIENCE)
 
 
+@pytest.mark.fast
 def test_each_kind_of_answer_passes_a_request_that_waits():
     async def scenario():
         async with connected() as (client, handlers, _):
@@ -134,6 +135,7 @@ def test_each_kind_of_answer_passes_a_request_that_waits():
     asyncio.run(scenario())
 
 
+@pytest.mark.fast
 def test_a_reset_ends_a_watch_but_not_a_write():
     async def scenario():
         async with connected() as (client, handlers, _):
@@ -151,6 +153,7 @@ def test_a_reset_ends_a_watch_but_not_a_write():
     asyncio.run(scenario())
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(("size", "seconds"), [(100_000, 0.2), (response_writers.MAX_BUFFERED_BYTES + 100_000, 1e6)])
 def test_a_watch_that_is_not_read_is_reset_and_its_connection_goes_on(size, seconds):
     async def scenario():
@@ -176,6 +179,7 @@ def test_a_body_without_an_end_is_refused_and_an_idle_connection_is_closed():
     asyncio.run(scenario())
 
 
+@pytest.mark.fast
 def test_a_server_that_stops_ends_watches_and_finishes_requests():
     async def scenario():
         async with connected() as (client, handlers, server):

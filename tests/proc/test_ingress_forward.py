@@ -51,6 +51,7 @@ def through(path, request=None, loop=False, **rule):
     return asyncio.run(run())
 
 
+@pytest.mark.fast
 def test_only_the_filters_change_what_passes():
     filters = {
         "urlRewrite": {"hostname": "inner", "path": {"replacePrefixMatch": "/b/"}},
@@ -64,6 +65,7 @@ def test_only_the_filters_change_what_passes():
     assert [seen.get(name) for name in ("Host", "One", "Two", "X-Forwarded-For")] == ["inner", "new", None, "127.0.0.1"]
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("path", "policy", "expected"),
     [
@@ -84,6 +86,7 @@ def test_silence_is_504(policy):
     assert through("/a/silent", policy=policy)[0] == 504
 
 
+@pytest.mark.fast
 def test_half_an_answer_is_not_passed_as_a_whole_one():
     with pytest.raises(aiohttp.ClientError):
         through("/a/half")
@@ -125,6 +128,7 @@ OK = b"HTTP/1.1 200 Fine\r\nContent-Length: 2\r\nX-Name: caf\xe9\r\n"
 OK += b"Connection: a\r\nConnection: X-Hop\r\nX-Hop: 1\r\n\r\nok"
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("method", [b"GET", b"PUT", b"DELETE"])
 @pytest.mark.parametrize("retries", [0, 1])
 def test_a_request_is_repeated_only_by_the_policy(method, retries):
@@ -132,6 +136,7 @@ def test_a_request_is_repeated_only_by_the_policy(method, retries):
     assert (answer[9:12], len(got)) == (b"502", 1 + retries)
 
 
+@pytest.mark.fast
 def test_heads_pass_as_they_are():
     lines = b"X-Name: caf\xe9\r\nX-Twice: 1\r\nx-twice: 2\r\nConnection: X-Hop\r\nX-Hop: 1\r\n"
     (head,), answer = exchange(b"GET //x/../%61?q=%ff\r\n" + lines, OK)
@@ -141,12 +146,14 @@ def test_heads_pass_as_they_are():
     assert [name for name in (b"X-Hop", b"Content-Type", b"Server") if name in answer] == []
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("path", [b"/a/../..", b"/a/%zz", b"/a/%00"])
 def test_a_malformed_path_is_400(path):
     got, answer = exchange(b"GET " + path + b"\r\n", OK)
     assert (answer[9:12], got) == (b"400", [])
 
 
+@pytest.mark.fast
 def test_the_filters_of_a_backend_follow_those_of_the_rule():
     def adding(value):
         return {"requestHeaderModifier": {"add": [{"name": "X-A", "value": value}]}}

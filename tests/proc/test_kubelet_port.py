@@ -49,6 +49,7 @@ def is_healthy(cluster, node):
         return False
 
 
+@pytest.mark.fast
 def test_pages(cluster):
     metadata = {"name": "web", "annotations": {"capstan.dev/simulated-load": "memory=64Mi"}}
     container = {"name": "main", "image": "nginx", "resources": {"limits": {"memory": "1Gi"}}}
@@ -68,6 +69,7 @@ def test_pages(cluster):
     assert "process_cpu_seconds_total" not in found
 
 
+@pytest.mark.fast
 def test_refusals(cluster, tmp_path):
     with connect(cluster, "") as connection:
         assert (
@@ -86,6 +88,7 @@ def test_refusals(cluster, tmp_path):
     assert is_healthy(cluster, "worker-0")
 
 
+@pytest.mark.fast
 def test_one_kubelet_of_a_pack_is_paused_and_killed(cluster):
     with connect(cluster, node="worker-1") as hanging, connect(cluster, node="worker-1") as idle:
         assert ask(hanging, "/healthz") == ask(idle, "/healthz") == (200, "ok")
@@ -100,12 +103,14 @@ def test_one_kubelet_of_a_pack_is_paused_and_killed(cluster):
     cluster.wait(lambda: is_healthy(cluster, "worker-1"))
 
 
+@pytest.mark.fast
 def test_a_new_worker_whose_port_is_taken_gets_ready_and_listens_later(cluster):
     with socket.create_server((machine_ip(SUBNET, "worker-2"), KUBELET_PORT)):
         cluster.add_worker()
     cluster.wait(lambda: is_healthy(cluster, "worker-2"))
 
 
+@pytest.mark.fast
 def test_a_renewed_certificate_is_used_at_once(cluster):
     store = CertificateStore(cluster.folder / "pki")
     store.renew(["kubelet-0"], datetime.now(UTC), 2)

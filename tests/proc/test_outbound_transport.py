@@ -44,6 +44,7 @@ async def server(*answers, for_ever=b""):
         await asyncio.gather(*connections)  # each ends only if the client has hung up
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("answer", "for_ever", "reason"),
     [
@@ -74,6 +75,7 @@ def test_a_bad_answer_fails_its_call_and_ends_its_connection(answer, for_ever, r
     asyncio.run(story())
 
 
+@pytest.mark.fast
 def test_a_connection_is_used_again_unless_its_server_has_said_too_much():
     async def story():
         async with server(CHUNKS + b"1;x\r\n4\r\n1\r\n2\r\n0\r\nA: b\r\n\r\n", ONE + TWO, ONE) as (call, connections):
@@ -83,6 +85,7 @@ def test_a_connection_is_used_again_unless_its_server_has_said_too_much():
     asyncio.run(story())
 
 
+@pytest.mark.fast
 def test_only_a_repeatable_request_is_sent_again_when_a_kept_connection_ends():
     async def story():
         async with server(ONE, CLOSE, TWO, CLOSE, ONE) as (call, _):
@@ -93,6 +96,7 @@ def test_only_a_repeatable_request_is_sent_again_when_a_kept_connection_ends():
     asyncio.run(story())
 
 
+@pytest.mark.fast
 def test_a_server_that_hangs_gets_a_limited_number_of_calls(monkeypatch):
     async def story():
         async with server(ONE, HANG, TWO) as (call, _):

@@ -49,6 +49,7 @@ def test_a_value_that_a_chart_puts_into_a_secret_and_a_container_prints_is_maske
     assert files_with_values(Path("out")) == {"scenario.yaml"}
 
 
+@pytest.mark.fast
 def test_the_live_page_writes_a_scenario_with_a_secret_as_a_private_file(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     secret = "{apiVersion: v1, kind: Secret, metadata: {name: login}, stringData: {word: canary-of-page}}"

@@ -115,6 +115,7 @@ def test_requests_and_answers_are_those_of_aiohttp(seed, monkeypatch):
     assert sum(http.path == "/last" for http in seen) == 60
 
 
+@pytest.mark.fast
 def test_a_handler_that_fails_runs_once_and_is_answered_500(caplog):
     async def fail(http):
         raise KeyError("a bug")
@@ -130,6 +131,7 @@ def test_a_handler_that_fails_runs_once_and_is_answered_500(caplog):
     assert "a bug" in caplog.text
 
 
+@pytest.mark.fast
 def test_a_stream_whose_client_has_left_before_it_began_is_ended():
     async def story():
         may_answer, ended = asyncio.Event(), asyncio.Event()
@@ -160,6 +162,7 @@ def test_a_stream_whose_client_has_left_before_it_began_is_ended():
     asyncio.run(story())
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(("made", "end"), [(ANSWERS[0], b"{}\n"), (UNUSUAL[1], b"\r\n0\r\n\r\n")])
 def test_a_server_that_stops_closes_idle_connections_and_answers_the_others(made, end, monkeypatch):
     monkeypatch.setattr(server, "SHUTDOWN_TIMEOUT", PATIENCE)
@@ -183,6 +186,7 @@ def test_a_server_that_stops_closes_idle_connections_and_answers_the_others(made
     asyncio.run(story())
 
 
+@pytest.mark.fast
 def test_an_idle_connection_is_closed_but_not_one_that_waits_for_its_answer(monkeypatch):
     monkeypatch.setattr(server, "IDLE_TIMEOUT", 0.01)
     monkeypatch.setattr(server, "HEADER_TIMEOUT", 10 * PATIENCE)

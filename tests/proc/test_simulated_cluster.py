@@ -353,6 +353,7 @@ def is_alive(group):
     return any(int(pgid) == group and state[0] != "Z" for pgid, state in map(str.split, listed.splitlines()))
 
 
+@pytest.mark.fast
 def test_hosts_of_a_students_own_run_in_it_and_a_repetition_that_differs_is_reported(tmp_path):
     programs.write(tmp_path, programs.DETECTOR)
     with simulated(tmp_path, "--only", "hosts", "--add", "node=node.py:run,count=2") as shell:
@@ -387,6 +388,7 @@ def test_it_never_touches_stored_data_and_leaves_none(tmp_path):
         assert not shell.home.exists()
 
 
+@pytest.mark.fast
 def test_a_round_of_the_gym_can_be_played_on_a_stopped_cluster_but_not_turned_back(tmp_path):
     shell, gym = Shell(tmp_path), Shell(tmp_path, "gym")
     try:

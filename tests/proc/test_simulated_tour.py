@@ -50,11 +50,13 @@ def test_a_machine_that_keeps_its_power_fails_the_simulated_tour(monkeypatch, ca
     assert all(data["deployment"]["answers"].values())
 
 
+@pytest.mark.fast
 def test_a_simulated_cluster_cannot_be_kept(capsys):
     assert main(["tour", "--world", "sim", "--keep"]) == 2
     assert "leave out --keep or --world sim" in capsys.readouterr().err
 
 
+@pytest.mark.fast
 def test_the_next_step_begins_with_the_environment_if_capstan_is_not_on_the_path(tmp_path, monkeypatch):
     (tmp_path / ".venv/bin").mkdir(parents=True)
     (tmp_path / ".venv/bin/activate").touch()

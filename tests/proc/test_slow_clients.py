@@ -77,6 +77,7 @@ def test_request_headers_without_an_end(monkeypatch: pytest.MonkeyPatch, pieces:
     at_a_door(monkeypatch, story)
 
 
+@pytest.mark.fast
 def test_a_connection_that_was_never_used_is_closed_without_an_answer(monkeypatch: pytest.MonkeyPatch) -> None:
     async def story(port: int) -> None:
         with socket.create_connection(("127.0.0.1", port)) as client:
@@ -86,6 +87,7 @@ def test_a_connection_that_was_never_used_is_closed_without_an_answer(monkeypatc
     at_a_door(monkeypatch, story)
 
 
+@pytest.mark.fast
 def test_request_headers_sent_byte_by_byte_time_out(monkeypatch: pytest.MonkeyPatch) -> None:
     """Who goes on sending has no more time than who does not."""
 
@@ -107,6 +109,7 @@ def test_request_headers_sent_byte_by_byte_time_out(monkeypatch: pytest.MonkeyPa
     at_a_door(monkeypatch, story)
 
 
+@pytest.mark.fast
 def test_a_request_body_without_an_end(monkeypatch: pytest.MonkeyPatch) -> None:
     async def story(port: int) -> None:
         message = await told(port, HEAD + b"Connection: close\r\n\r\n", b"{", b'"a"')
@@ -115,6 +118,7 @@ def test_a_request_body_without_an_end(monkeypatch: pytest.MonkeyPatch) -> None:
     at_a_door(monkeypatch, story, "BODY_TIMEOUT")
 
 
+@pytest.mark.fast
 def test_a_client_that_closes_an_idle_watch_is_noticed() -> None:
     """Nothing is written to it that could fail: it must not count, or be looked through, until the next bookmark."""
 

@@ -80,6 +80,7 @@ def test_http2_refuses_only_large_requests_of_strangers_while_their_room_is_take
     asyncio.run(story())
 
 
+@pytest.mark.fast
 def test_one_connection_of_http2_cannot_take_the_room_of_all(monkeypatch):
     monkeypatch.setattr(connection, "CONNECTION_BYTES", ROOM)
 
@@ -140,6 +141,7 @@ async def status_on(streams):
     return int((await streams[0].readuntil(b"\r\n\r\n")).split()[1])
 
 
+@pytest.mark.fast
 def test_http1_shares_the_room_and_logs_nothing_of_clients_that_leave(caplog):
     async def story():
         async with http1(strangers := new_strangers()) as post:
@@ -161,6 +163,7 @@ def test_http1_shares_the_room_and_logs_nothing_of_clients_that_leave(caplog):
     assert caplog.text == ""
 
 
+@pytest.mark.fast
 def test_a_client_of_http1_that_expects_it_gets_100_continue():
     async def story():
         async with http1(new_strangers()) as post:

@@ -109,6 +109,7 @@ def test_to_zero_and_back_by_a_metric_from_outside() -> None:
     run_steady(scenario, masters=1)
 
 
+@pytest.mark.fast
 def test_a_metric_of_the_pods_themselves() -> None:
     source = {"metric": {"name": "requests"}, "target": {"type": "AverageValue", "averageValue": "10"}}
 
@@ -123,6 +124,7 @@ def test_a_metric_of_the_pods_themselves() -> None:
     run_steady(scenario, masters=1)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("metric", "reason", "text"),
     [
@@ -151,6 +153,7 @@ def test_a_metric_that_cannot_be_read_says_why(metric: Object, reason: str, text
     run_steady(scenario, masters=1)
 
 
+@pytest.mark.fast
 def test_a_target_outside_of_its_bounds_is_corrected_without_a_metric() -> None:
     async def scenario(cluster: Cluster) -> None:
         await cluster.client.create(deployment(5))

@@ -60,6 +60,7 @@ def count_stops(answer):
     return sum(step.rule == "container-stopped" for step in answer.steps)
 
 
+@pytest.mark.fast
 def test_a_hog_spends_the_quota_of_its_container():
     run, verdict = play(scenario({"stress": "pod:web-0", "cpu": 4, "for": "4s"}, WAIT, limits={"cpu": "200m"}), 0)
     answer = why_it_failed(run)
@@ -104,6 +105,7 @@ def test_a_server_that_is_struck_finishes_no_request(fault):
     assert not [end for end in ends if 0.01 < end < 2]
 
 
+@pytest.mark.fast
 def test_the_autoscaler_sees_the_load():
     target = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "web"}
     scaler = named("autoscaling/v2", "HorizontalPodAutoscaler", scaleTargetRef=target, maxReplicas=2)
@@ -118,6 +120,7 @@ def test_computed_clients_refuse_a_cost():
     assert f"states {COST}; leave out the option `computed`" in run.meta.problem
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("env", [*({COST: each} for each in ("-5ms", "20m", "nan", "")), {"CAPSTAN_THREADS": "0"}])
 def test_a_wrong_cost_is_refused_with_place_and_remedy(env):
     with pytest.raises(UsageError, match=r"cpu.yaml:\d+.*CAPSTAN_.*such as"):
@@ -162,12 +165,14 @@ def test_why_follows_the_cascade_from_pod_to_pod(rng):
     assert all(rule in rules for rule in ("fault", *("cpu-short", "container-stopped") * 2, "operation"))
 
 
+@pytest.mark.fast
 def test_why_names_the_limit_that_throttles():
     answer = why_it_failed(play(load("cpu-throttling"), 0)[0])
     assert (answer.origin, shortages(answer)) == ("fault", {"limit"})
     assert "throttled at its CPU limit of 0.2" in answer.headline
 
 
+@pytest.mark.fast(cost="2s", words="throttled")
 @pytest.mark.parametrize(
     ("cost", "limits", "words"),
     [("2s", {}, "more requests than"), ("2s", {"cpu": "100m"}, "throttled"), ("50ms", {"cpu": "100m"}, "throttled")],

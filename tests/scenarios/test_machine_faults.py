@@ -180,6 +180,7 @@ SHUTDOWN = {"poweroff": "worker-1", "way": "graceful"}
     ],
 )
 @pytest.mark.slow
+@pytest.mark.fast(outcome="unknown")
 def test_the_check_failover_judges_a_node_that_announces_its_loss(timeline, outcome):
     shape = {"masters": 1, "workers": 3, "kubelet": PERIODS, "objects": ["deployment-spread.yaml"]}
     document = {

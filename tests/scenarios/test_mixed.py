@@ -57,6 +57,7 @@ def test_a_container_is_not_started_again_if_the_power_went_before_its_status_wa
     assert verdict.outcome == "holds", verdict.reason
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("order", [1, -1], ids=["node first", "claim first"])
 def test_the_data_of_a_disk_may_stay_if_its_node_was_deleted(order):
     """A hunt found that the check demanded an erasure of which no kubelet could learn."""

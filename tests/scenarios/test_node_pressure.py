@@ -162,11 +162,13 @@ def test_why_tells_the_chain_of_an_outage(name, last, chain):
     assert [step.rule for step in answer.steps if step.rule in chain] == chain
 
 
+@pytest.mark.fast
 def test_the_limit_of_a_pod_applies_to_its_container():
     limited = pod("p", spec={"resources": {"limits": {"memory": "300Mi"}}}, MEMORY_GROWTH="100Mi/s")
     played([limited], "pods oomkilled = 1")
 
 
+@pytest.mark.fast
 def test_a_kubelet_of_real_containers_starts_none_that_states_a_use(monkeypatch):
     right = KubeletContext.environment_sources
 
@@ -238,6 +240,7 @@ def test_a_setting_that_a_kubelet_accepts_and_that_does_nothing_gets_a_note(kube
     assert words in note
 
 
+@pytest.mark.fast
 def test_a_transition_period_of_zero_is_the_default_one():
     played(
         [pod("writer", DISK_GROWTH="100Gi")],
@@ -287,6 +290,7 @@ def test_a_stress_that_the_kernel_ends_at_once_is_reported():
     assert "worker-0 ran out of memory" in headline(run, "node/worker-0")
 
 
+@pytest.mark.fast
 def test_a_stress_that_has_not_reached_its_size_is_reported():
     run, verdict = after([pod("p")], {"stress": "pod:p", "memory": "20Gi", "growth": "1Mi/s", "for": "2s"})
     assert "grew to only 2 MiB" in brief(run, verdict, Path())
@@ -299,6 +303,7 @@ def test_an_eviction_without_a_fault_is_the_headline():
     assert "because p was evicted for writing more" in headline(run, "pod/p")
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("moment", ["event Evicted was seen", "node worker-0 has MemoryPressure"])
 def test_why_remembers_an_eviction_that_a_restarted_kubelet_has_forgotten(moment):
     server = pod("p", spec={"containers": [{"name": "main", "image": "nginx"}]})

@@ -88,6 +88,7 @@ def entries(member):
     return [each["entry"] for each in member["log"] if each["entry"].startswith("x=")]
 
 
+@pytest.mark.fast
 def test_partition():
     elected, written, waiting, two_leaders, healed = stops("lesson-partition", load("lesson-partition").seed)
     assert (leaders(elected), each(elected, "role")[1:]) == ({0: 2}, ["follower"] * 2)

@@ -47,6 +47,7 @@ async def text_of(handlers: Handlers, path: str, **query: str) -> str:
     return b"".join(parts).decode()
 
 
+@pytest.mark.fast
 def test_logs_come_from_the_kubelet_that_has_the_pod() -> None:
     async def scenario(c: Cluster) -> None:
         hello = {"containers": [{"name": "hello", "image": "hello-world"}], "restartPolicy": "Never"}
@@ -103,6 +104,7 @@ async def executed(handlers: Handlers, pod: str, *command: str) -> list[tuple[in
     return talker.received
 
 
+@pytest.mark.fast
 def test_a_command_is_run_by_the_kubelet_that_has_the_pod() -> None:
     async def scenario(c: Cluster) -> None:
         await c.apply("deployment-nginx", replicas=1)

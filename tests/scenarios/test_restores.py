@@ -58,12 +58,14 @@ def test_why_names_the_restore_for_the_forgotten_pod_and_for_the_unseen_deployme
     assert explainer.explain("pod/late", at=run.strikes[0].since - 1).headline.startswith("All is as wanted")
 
 
+@pytest.mark.fast(seed=0)
 def test_why_knows_that_a_raised_revision_has_stopped_the_pod(seed):
     explainer = Explainer(evidence_of_run(simulate(load("store-restored-bumped"), seed)))
     assert explainer.explain("pod/late").headline == f"late is gone from the store {BECAUSE}"
     assert explainer.explain("deployment/nginx").headline.startswith("All is as wanted")
 
 
+@pytest.mark.fast(restarted="kubelet-0")
 @pytest.mark.parametrize(("restarted", "runs"), [("kubelet-0", True), ("'apiserver-0, kubelet-0'", False)])
 def test_a_restarted_kubelet_stops_a_forgotten_pod_unless_its_apiserver_is_ahead(restarted, runs):
     lose = (SCALE, "await: deployment nginx ready = 3, within: 20s", "wait: 20s")
@@ -75,6 +77,7 @@ def test_a_restarted_kubelet_stops_a_forgotten_pod_unless_its_apiserver_is_ahead
     assert outcomes(run, "forgotten-pods-stop") == ["violated" if runs else "ok"]
 
 
+@pytest.mark.fast
 def test_a_pod_that_was_replaced_after_the_backup_is_the_old_one_again():
     head = NGINX.replace("deployment-nginx", "statefulset-web").replace("deployment nginx", "statefulset web")
     run = played(head, "backup: {}", "delete: {kind: Pod, name: web-0}", "wait: 8s", "restore: {}", "wait: 8s")

@@ -121,6 +121,7 @@ def test_every_shipped_scenario_has_a_description() -> None:
     assert len(set(titles)) == len(titles)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("name", sorted({file.stem.removesuffix("-mended") for file in OUTAGES.glob("*.yaml")}))
 def test_an_outage_has_a_source_and_a_mend_that_passes_what_it_violates(name: str) -> None:
     outage, mended = load(name), load(f"{name}-mended")

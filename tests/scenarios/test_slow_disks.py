@@ -49,6 +49,7 @@ def followers(cluster):
     return [number for number in range(3) if (f"store-{number}",) != cluster.find("leader:store")]
 
 
+@pytest.mark.fast
 def test_a_write_waits_for_the_backend_of_a_lone_member_until_the_disk_recovers():
     with cluster_of(1) as cluster:
         with cluster.fault("disk", "store-0", way="slow", by="1s"):
@@ -67,6 +68,7 @@ def test_a_followers_slow_disk_delays_only_its_own_apiserver():
         assert max(seconds_of_writes(cluster, f"apiserver-{fast}")) < 0.1
 
 
+@pytest.mark.fast
 def test_one_stalled_sync_leaves_no_delay_behind():
     with cluster_of(1) as cluster:
         with cluster.fault("disk", "store-0", way="slow", by="6s"):
@@ -75,6 +77,7 @@ def test_one_stalled_sync_leaves_no_delay_behind():
         assert max(seconds_of_writes(cluster, "apiserver-0")) < 0.1
 
 
+@pytest.mark.fast
 def test_a_write_that_has_timed_out_at_a_slow_member_is_indefinite_and_lands_later():
     with cluster_of(3) as cluster:
         slow, fast = followers(cluster)

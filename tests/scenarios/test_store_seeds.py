@@ -39,6 +39,7 @@ def test_no_seed_violates_a_guarantee(seed: int, name: str) -> None:
     assert len(outcome.faults) >= 3
 
 
+@pytest.mark.fast
 def test_without_faults_every_request_is_answered() -> None:
     outcome = run(Plan(faults=()), 0)
     assert outcome.acknowledged == len(outcome.history) > 100

@@ -80,6 +80,7 @@ def nginx(scenario: Callable[[Cluster, Handlers, str], Awaitable[None]]) -> None
     run_steady(with_handlers)
 
 
+@pytest.mark.fast
 def test_a_port_is_forwarded_in_channels() -> None:
     """A simulated container echoes its input. Both channels of a port begin with the port number."""
 
@@ -123,6 +124,7 @@ def text(found: list[Any], stream: int) -> bytes:
     return b"".join(body[4:] for kind, _, body in all_of if kind == 0 and body[:4] == stream.to_bytes(4, "big"))
 
 
+@pytest.mark.fast
 def test_many_forwarded_connections_share_one_spdy_connection() -> None:
     async def scenario(c: Cluster, handlers: Handlers, pod: str) -> None:
         answer = await forwarded(handlers, pod, "SPDY/3.1+portforward.k8s.io")

@@ -114,6 +114,7 @@ def test_a_restarted_kubelet_reports_its_disks_without_a_gap(run):
         assert {len(volumes_in_use(node)) for node in nodes} == {1}
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("storage_class", "policy", "volume_first"),
     [("standard", "Delete", False), ("network", "Delete", True), ("network", "Retain", True)],
@@ -139,6 +140,7 @@ def test_data_goes_as_the_policy_says(run, tmp_path, storage_class, policy, volu
         assert not any(DISCARD in meta.annotations_of(node) for node in c.event_log.kind("Node"))
 
 
+@pytest.mark.fast
 def test_only_disks_are_erased(run, tmp_path):
     @run
     async def scenario(c):
@@ -150,6 +152,7 @@ def test_only_disks_are_erased(run, tmp_path):
         assert meta.annotations_of(c.get("Node", node, ""))[DISCARD] == before[0].name, "it is still mounted"
 
 
+@pytest.mark.fast
 def test_a_claim_grows_when_a_kubelet_has_it_mounted(run):
     @run
     async def scenario(c):
@@ -195,6 +198,7 @@ def test_files_wait_for_their_sources_and_follow_them(run, tmp_path):
         assert pod_ready(c.get("Pod", "p"))
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("field", ["annotations", "labels"])
 def test_a_change_of_the_pod_reaches_its_files_at_once(run, tmp_path, field):
     item = {"path": "turn", "fieldRef": {"fieldPath": f"metadata.{field}['turn']"}}
@@ -209,6 +213,7 @@ def test_a_change_of_the_pod_reaches_its_files_at_once(run, tmp_path, field):
             assert file.read_text() == turn
 
 
+@pytest.mark.fast
 def test_a_pod_over_its_size_limit_is_evicted(run, tmp_path):
     @run
     async def scenario(c):
@@ -275,6 +280,7 @@ def test_a_class_that_becomes_the_default_serves_waiting_claims(run):
         await c.until(lambda: c.get(CLAIM, "c")["status"]["phase"] == "Bound", "bound", 1)
 
 
+@pytest.mark.fast
 def test_claims_wait_for_room_in_their_quota(run):
     @run
     async def scenario(c):
@@ -315,6 +321,7 @@ def test_an_attachment_that_is_deleted_by_hand_leaves_the_node(run):
         assert volumes_attached(c.get("Node", "worker-0", "")) == set()
 
 
+@pytest.mark.fast
 def test_the_data_of_an_earlier_release_is_kept(run, tmp_path):
     """Its claims were never bound, and had a folder on each node."""
     (tmp_path / "worker-0/.claims/default_c").mkdir(parents=True)

@@ -41,7 +41,6 @@ def sent(run):
 # ── show ──
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["raft", "eventual"])
 def test_showing_changes_no_message_and_is_off_in_a_scenario(engine):
     fields = {"cluster": {"engine": engine}, "workloads": REGISTER, "timeline": [{"kill": "store-1", "for": "0.3s"}]}

@@ -80,6 +80,7 @@ def test_a_forced_timeout_begins_an_election_whose_messages_can_be_read_and_deli
     assert [states(tab)[name]["role"] for name in (leader, one)] == ["leader", "leader"]
 
 
+@pytest.mark.fast
 def test_a_message_can_be_dropped_and_repeated(tab):
     leader, one, other = with_leader(tab)
     choose(tab, f"write: x=1, through: {leader}")
@@ -91,6 +92,7 @@ def test_a_message_can_be_dropped_and_repeated(tab):
     assert [states(tab)[name]["log"][-1]["entry"] for name in (one, other)] == ["members", "x=1"]
 
 
+@pytest.mark.fast
 def test_a_message_that_is_held_back_alone_lets_later_ones_pass(tab):
     start(tab)
     tab.ask("time", id="step", text="2s")
@@ -105,6 +107,7 @@ def test_a_message_that_is_held_back_alone_lets_later_ones_pass(tab):
     assert (first in names(tab), prospect(tab)["inForce"]) == (False, [])
 
 
+@pytest.mark.fast
 def test_holding_all_messages_takes_those_that_are_under_way_too(tab):
     start(tab)
     tab.ask("time", id="step", text="2s")
@@ -114,6 +117,7 @@ def test_holding_all_messages_takes_those_that_are_under_way_too(tab):
     assert {each["name"] for each in prospect(tab)["messages"] if each["held"]} >= set(travelling)
 
 
+@pytest.mark.fast
 def test_a_cut_takes_the_messages_that_would_be_held_and_those_that_were(tab):
     leader, one, other = with_leader(tab)
     choose(tab, f"write: x=1, through: {leader}", f"isolate: {one}", f"timeout: {leader}", "deliver: messages")
@@ -121,6 +125,7 @@ def test_a_cut_takes_the_messages_that_would_be_held_and_those_that_were(tab):
     assert not [name for name in names(tab) if one in name]
 
 
+@pytest.mark.fast
 def test_a_write_is_followed_through_its_messages_and_no_heartbeat(tab):
     leader, one, other = with_leader(tab)
     choose(tab, f"write: x=1, through: {leader}", f"timeout: {leader}", "heal: messages")
@@ -133,6 +138,7 @@ def test_a_write_is_followed_through_its_messages_and_no_heartbeat(tab):
     assert all("key: x, value: 1" in each["brief"] for each in request["messages"] if each["kind"] == "raft.append")
 
 
+@pytest.mark.fast
 def test_a_follower_refuses_and_a_cut_off_one_gives_its_stale_value(tab):
     leader, one, _ = with_leader(tab)
     choose(tab, "heal: messages", f"write: x=1, through: {leader}")
@@ -171,6 +177,7 @@ def test_a_choice_that_is_not_possible_gets_a_sentence_and_changes_nothing(tab, 
     assert tab.time() == before
 
 
+@pytest.mark.fast
 def test_a_message_that_has_arrived_can_no_longer_be_chosen(tab):
     leader, *_ = with_leader(tab)
     choose(tab, f"timeout: {leader}")
@@ -179,6 +186,7 @@ def test_a_message_that_has_arrived_can_no_longer_be_chosen(tab):
     assert tab.attempt("choose", text=f"loss: {first}")["error"].startswith(f"{first} is no longer under way")
 
 
+@pytest.mark.fast
 def test_each_click_is_undone_by_itself(tab):
     leader, one, _ = with_leader(tab)
     seen = []

@@ -33,6 +33,7 @@ def test_every_command_that_the_page_lists_has_a_line():
     assert [words for words in commands.listed_commands() if words not in [line[: len(words)] for line in tried]] == []
 
 
+@pytest.mark.fast
 def test_each_command_works_or_is_refused_and_changes_nothing(tmp_path):
     check(tmp_path, "check_commands")
 

@@ -134,6 +134,7 @@ def test_the_lesson_on_figure_7_stops_at_a_refusal_and_at_the_second_try(stops):
     assert (append["prev_index"], [entry["term"] for entry in append["entries"]]) == (4, [4])
 
 
+@pytest.mark.fast
 def test_the_lesson_on_a_split_vote_stops_while_the_requests_are_under_way(tab, stops):
     _, asking, _, _ = map(under_way, stops("lesson-split-vote"))
     assert sorted(asking) == [("raft.vote", f"store-{one}", f"store-{other}") for one in (0, 1) for other in (2, 3)]
@@ -155,12 +156,14 @@ def until_the_cut(states):
     return alone, others
 
 
+@pytest.mark.fast
 def test_the_lesson_on_a_cut_in_raft_says_what_is_so(stops):
     alone, others = until_the_cut(states := stops("lesson-cap"))
     assert (outcomes(alone), outcomes(others)) == (["no answer", "refused", "stale"], ["answered"] * 3)
     assert next(states)["healed"]["agreed"]["lost"] == []
 
 
+@pytest.mark.fast
 def test_the_lesson_on_the_same_cut_in_an_eventual_store_says_what_is_so(stops):
     alone, others = until_the_cut(states := stops("lesson-cap-eventual"))
     assert (outcomes(alone), outcomes(others)) == (["answered", "stale", "stale"], ["answered"] * 3)
@@ -169,6 +172,7 @@ def test_the_lesson_on_the_same_cut_in_an_eventual_store_says_what_is_so(stops):
     assert agreed["lost"][-1] == alone["answers"]["writes"]["value"]
 
 
+@pytest.mark.fast
 def test_a_packed_lesson_needs_no_consent_and_its_link_repeats_the_students_choices(tab, stops, own):
     packed = lesson_packing.pack(rehearsal.load(own), "election", "own")
     assert sorted(packed.files) == ["raft/helper.py", "raft/hosts.py", "rules.py"]

@@ -31,6 +31,7 @@ def shown_mistake(tab):
 
 
 @pytest.mark.soak(statement=["exit(3)"])
+@pytest.mark.fast(statement=["while True: pass", "print(host.nmae)"])
 @pytest.mark.parametrize("statement", MISTAKES)
 def test_a_mistake_at_the_start_or_later_shows_and_the_page_goes_on(tab, statement):
     tab.ask("file", name="node.py", text=program(statement))
@@ -47,6 +48,7 @@ def test_a_mistake_at_the_start_or_later_shows_and_the_page_goes_on(tab, stateme
     assert tab.state["mistakes"] == []
 
 
+@pytest.mark.fast
 def test_a_link_leads_to_a_host_that_has_not_started(tab):
     tab.ask("file", name="node.py", text=program("print(host.nmae)"))
     tab.type(UP, status=1)
@@ -58,6 +60,7 @@ def test_a_link_leads_to_a_host_that_has_not_started(tab):
     assert tab.state["warning"] == ""
 
 
+@pytest.mark.fast
 def test_a_task_that_has_died_and_logging_show(tab):
     statements = ("logging.warning('careful')", "async def beat(): await host.call(host.peers[0], 'x', timeout=0.1)")
     tab.ask("file", name="node.py", text=program(*statements, "asyncio.create_task(beat())"))
@@ -69,6 +72,7 @@ def test_a_task_that_has_died_and_logging_show(tab):
     assert "line 4, in beat" in log
 
 
+@pytest.mark.fast
 def test_the_verdict_on_a_turn_that_lasts_names_the_host_and_its_line(tab, monkeypatch):
     verdicts = []
     blocked = BlockedHosts(verdicts.append)
@@ -86,6 +90,7 @@ def test_the_verdict_on_a_turn_that_lasts_names_the_host_and_its_line(tab, monke
     assert [verdict.partition(",")[0] for verdict in verdicts] == ["node-0 blocks at node.py:6"]
 
 
+@pytest.mark.fast
 def test_a_new_worker_has_the_files_and_the_transcript_of_the_last(tab, tmp_path):
     files = {"node.py": program("pass")}
     tab.ask("recover", text="error: it has blocked\n", entry=files)

@@ -44,6 +44,7 @@ def calm(engine: str, seed: int, distance: float) -> list[LatencyRow]:
         return world.run(measure())
 
 
+@pytest.mark.fast(seed=0)
 def test_raft_refuses_on_the_minority_side_and_loses_nothing(seed: int) -> None:
     report = simulated("raft", seed)
     assert report.problems() == []
@@ -62,6 +63,7 @@ def test_raft_refuses_on_the_minority_side_and_loses_nothing(seed: int) -> None:
     assert classify_pacelc(report).cut == "C"
 
 
+@pytest.mark.fast
 def test_a_partition_too_short_to_judge_a_read_does_not_accuse_raft_of_answering_it() -> None:
     report = simulated("raft", 0, seconds=0.1)  # the old leader refuses a read only after an election timeout
     assert report.row("minority", "linearizable read").tried == 0
@@ -70,6 +72,7 @@ def test_a_partition_too_short_to_judge_a_read_does_not_accuse_raft_of_answering
     ]
 
 
+@pytest.mark.fast(seed=0)
 def test_eventual_answers_on_both_sides_and_reports_lost_writes(seed: int) -> None:
     report = simulated("eventual", seed)
     assert report.problems() == []
@@ -88,6 +91,7 @@ def test_eventual_answers_on_both_sides_and_reports_lost_writes(seed: int) -> No
     assert classify_pacelc(report).cut == "A"
 
 
+@pytest.mark.fast(number=1)
 @pytest.mark.parametrize("number", SEEDS)
 def test_eventual_teaches_the_same_with_every_seed(number: int) -> None:
     report = simulated("eventual", number, 10.0, distance=0.01)
@@ -104,6 +108,7 @@ def test_eventual_teaches_the_same_with_every_seed(number: int) -> None:
             assert calmly.stale / calmly.answered == pytest.approx(7 / 8, abs=0.05)
 
 
+@pytest.mark.fast(seed=0)
 def test_raftos_is_measured_without_being_judged(seed: int) -> None:
     """The experiment ends, and the report calls raftos neither consistent nor available."""
     report = simulated("raftos", seed, 10.0)
@@ -157,6 +162,7 @@ def test_a_seed_determines_the_history() -> None:
     assert simulated("raft", 7).history != simulated("raft", 8).history
 
 
+@pytest.mark.fast
 def test_why_traces_the_new_leader_to_the_cut():
     with SimWorld(0, tolerate_exits=True) as world:
 

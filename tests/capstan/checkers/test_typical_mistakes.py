@@ -154,6 +154,7 @@ EXPERIMENTS = {
 
 
 @pytest.mark.slow
+@pytest.mark.fast(mistake="no node lost")
 @pytest.mark.parametrize("mistake", EXPERIMENTS)
 def test_a_fault_that_fell_short_is_a_gap_unless_the_scenario_names_its_purpose(mistake):
     text, key = EXPERIMENTS[mistake]

@@ -14,6 +14,7 @@ async def rolled_out(seat, words="3 new pods have been updated"):
     return lines
 
 
+@pytest.mark.fast
 def test_a_rollout_from_status_to_undo(monkeypatch, capsys):
     async def scenario(c):
         seat = Seat(c.client, monkeypatch, capsys)

@@ -62,6 +62,7 @@ def test_a_control_that_holds_makes_the_verdict_unknown_everywhere(capsys):
     assert main(["check", "run"]) == 2
 
 
+@pytest.mark.fast
 def test_python_needs_no_folder():
     result = capstan.run(RIGHT, control=True)
     assert result
@@ -91,6 +92,7 @@ def test_the_record_is_not_green_during_a_control_nor_after_its_interruption(mon
     assert main(["check", "run"]) == 2
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("options", [("--cluster", "dev"), ("--seeds", "3"), ("--shrink",)])
 def test_a_standing_cluster_and_a_campaign_are_refused(options, capsys):
     assert run(RIGHT, *options) != 0

@@ -171,7 +171,6 @@ def test_each_check_fails_in_nine_of_ten_seeds(name):
     assert max(missed.values(), default=0) <= 1, missed
 
 
-@pytest.mark.slow
 def test_a_check_whose_mechanism_had_nothing_to_do_gets_no_control():
     text = f"""
 cluster: {{masters: 1, workers: 2, dns: false, objects: [{pod("a")}]}}

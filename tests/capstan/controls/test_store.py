@@ -116,6 +116,7 @@ def test_every_check_with_a_control_has_an_experiment():
 
 
 @pytest.mark.slow
+@pytest.mark.fast(name=["terms", "follower"])
 @pytest.mark.parametrize("name", EXPERIMENTS)
 def test_each_check_turns_red(name):
     assert not_red(name, 0) == []

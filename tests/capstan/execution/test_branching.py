@@ -26,7 +26,6 @@ def branch(monkeypatch):
         yield branching.simulate_branch
 
 
-@pytest.mark.slow
 def test_a_branch_is_the_run_of_its_last_scenario_to_the_message(branch):
     second = scenario(warmUp=[APPLY], timeline=[{"kill": "scheduler-0"}])
     last = scenario(warmUp=[APPLY, {"wait": 1}], workload="objects", timeline=[{"isolate": "worker-0"}], name="last")
@@ -52,7 +51,6 @@ def test_a_fault_among_shared_entries_lasts_for_as_long_as_the_last_scenario_nee
     assert run.records == simulate(replace(last, shared_entries=0), 0).records
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("difference", [{"wait": 2}, {"workload": "objects"}], ids=str)
 def test_a_scenario_with_other_shared_entries_or_clients_is_refused(branch, difference):
     first = sharing(duration=2)

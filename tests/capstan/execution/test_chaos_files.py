@@ -38,6 +38,7 @@ def cluster():
         yield cluster
 
 
+@pytest.mark.fast
 def test_the_users_own_etcd_is_struck_and_missed_afterwards(cluster):
     cluster.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}})
     cluster.apply(pod("etcd-0", "shop", component="etcd"))
@@ -87,6 +88,7 @@ def test_all_parts_of_a_netem_meet_the_same_pods_in_each_turn(cluster):
     assert len({fault.targets for fault in faults}) > 1
 
 
+@pytest.mark.fast
 def test_what_targets_select(cluster):
     cluster.apply(pod("a", tier="x"))
     cluster.apply(pod("b", node="worker-1", tier="y"))
@@ -163,6 +165,7 @@ def test_a_url_that_never_answers_could_not_start(port, said, tmp_path, capsys):
     assert said in printed
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("url", ["http://api.example.com/", "https://example.com/", "http://10.0.0.1/\x1b[2J"])
 def test_the_url_of_the_command_replaces_one_outside_of_the_application(url, tmp_path, capsys):
     (tmp_path / "run").mkdir()

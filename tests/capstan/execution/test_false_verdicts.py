@@ -83,6 +83,7 @@ MISSPELT = {
 }
 
 
+@pytest.mark.fast
 def test_a_condition_that_names_nothing_is_no_result():
     right = {"pods app=nginx terminating >= 1, expect: never": "ok", "pod web exists": "violated"}
     run, _ = play(NGINX, *(f"{{await: {entry}, within: 200ms}}" for entry in (*MISSPELT, *right)))

@@ -59,6 +59,7 @@ CONDITIONS = [
 ]
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("asked", "has"),
     [
@@ -89,6 +90,7 @@ def test_a_condition_reads_an_object_as_kubectl_wait_does(asked, has):
     assert object_condition.read(condition.parse(f"object note/n has {asked}"), obj).has is has
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("text", "said"),
     [
@@ -147,6 +149,7 @@ def test_a_misspelt_lease_is_not_one_without_a_holder(name, outcome):
     assert play([lease("")], {"await": f"not holder:default/{name} exists", "within": 1})[1].outcome == outcome
 
 
+@pytest.mark.fast
 def test_a_webhook_that_fails_open_is_named_although_the_run_holds():
     rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["secrets"]}
     hook = {"name": "a.example.com", "failurePolicy": "Ignore", "sideEffects": "None", "rules": [rule]}
@@ -157,6 +160,7 @@ def test_a_webhook_that_fails_open_is_named_although_the_run_holds():
     assert "let 1 request pass unchecked" in " ".join(explanation_lines(run, verdict))
 
 
+@pytest.mark.fast
 def test_an_operator_that_did_not_really_run_is_not_blamed():
     waiting = {"await": "object note/n has condition Ready", "within": 1}
     scenario = scenario_of([{"apply": {"object": pod("op", "my/operator:1")}}, {"wait": 1}, waiting], objects=NOTE)
@@ -169,6 +173,7 @@ def test_a_kind_that_never_comes_is_named_with_those_of_its_group():
     assert "no kind Note of example.com/v2; there are Note of example.com/v1" in run.meta.problem
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("identity", "holders"),
     [("db", ["db"]), ("db_1f", ["db"]), ("db-0_1f", []), ("op-x7-external", ["op-x7"]), ("worker-0_1f", ["agent"])],
@@ -218,6 +223,7 @@ def test_a_missing_chart_or_helm_is_named_before_the_run(tmp_path, monkeypatch):
         helm.refuse_impossible(scenario)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(("awaits", "untested"), [((), ("pods-unasked",)), (("object note/n has .spec.text",), ())])
 def test_an_operator_counts_as_asked_only_if_something_is_awaited(awaits, untested):
     timeline = [{"pause": "pod:a", "for": 1}, *writes("b"), *({"await": each} for each in awaits)]

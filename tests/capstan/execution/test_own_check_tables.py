@@ -82,6 +82,7 @@ def test_a_function_and_a_command_get_the_rows_of_export(play, tmp_path):
         assert PASSWORD not in text
 
 
+@pytest.mark.fast
 def test_the_example_of_the_manual_has_its_measure_also_when_the_folder_is_judged(play, tmp_path):
     body = "cluster: {masters: 1, workers: 1, objects: [deployment-nginx.yaml]}\n"
     body += "steadyState: [deployment nginx ready = 2]\ntimeline: [restart: one of pods:app=nginx]\nduration: 2s"
@@ -109,6 +110,7 @@ def test_a_misspelt_table_is_named_with_its_place(play):
         play(STORE, "run: [mine.py], tables: [event]")
 
 
+@pytest.mark.fast
 def test_a_function_in_memory_gets_only_the_rows_that_its_folder_permits():
     def without_states(function, given):
         return given | {"states": []}

@@ -67,6 +67,7 @@ def judged(scenario):
     return evaluate(simulate(scenario, 1), scenario.checks)
 
 
+@pytest.mark.fast
 def test_checks_have_names_and_a_folder_is_judged_without_them(scenario, tmp_path):
     checks = "own: {run: mine.py:kept}, own: {run: mine.py:never, name: strict, workload: b}"
     both = scenario(checks, "[{type: register, options: {swaps: 0}}, {type: append, name: b}]")
@@ -127,11 +128,13 @@ def test_a_bad_check_is_unknown(program, said, scenario):
     assert said in verdict.reason.partition("the check at s.yaml:2 gave no verdict")[2]
 
 
+@pytest.mark.fast
 def test_the_measures_of_an_answer_are_the_figures_of_its_finding(scenario):
     verdict = judged(scenario(f"own: {{run: {saying({**OK, 'measures': {'seconds': 2, 'absent': None}})}}}"))
     assert verdict.results[0].finding.figures == {"seconds": 2.0}
 
 
+@pytest.mark.fast
 def test_an_ok_needs_its_grounds(scenario):
     content = scenario(f"own: {{run: {saying(OK, 'sleep 1000 &')}}}")
     run = simulate(content, 1)
@@ -163,6 +166,7 @@ def test_the_seed_decides_what_a_generator_draws(scenario):
     assert {o.key for o in first.operations} == {"register-a", "register-b", "register-c"}
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("program", "said"),
     [
@@ -185,6 +189,7 @@ def requests(type, data):
     return LineReader(Workload("", type), "run-{}".format).requests(json.dumps(data).encode())
 
 
+@pytest.mark.fast
 def test_the_keys_of_usual_operations_belong_to_the_run():
     assert requests("rw-register", {"f": "txn", "value": [["w", 1, 2]]}) == [("rw-txn", "", (("w", "run-1", 2),))]
     assert requests("log", {"f": "poll", "value": [["a", 0]]}) == [("poll", "", (("run-a", 0),))]
@@ -192,6 +197,7 @@ def test_the_keys_of_usual_operations_belong_to_the_run():
     assert requests("custom", {"f": "cas", "key": "K", "value": {"a": 1}}) == [("own", "K", ("cas", '{"a": 1}'))]
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("type", "data", "said"),
     [

@@ -170,7 +170,6 @@ def test_an_address_leads_to_no_pod_once_that_has_lost_it():
     assert found == [replace(stale, until=5), replace(stale, pod="", since=5), fresh]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("entry", "missing"),
     [

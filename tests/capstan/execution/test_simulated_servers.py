@@ -61,6 +61,7 @@ def failed_after(run, fault):
     return [o.start - fault.since for o in run.operations if o.error]
 
 
+@pytest.mark.fast
 def test_a_paused_server_accepts_connections_and_probes_but_does_not_reply():
     faults = "{pause: 'pods:app=db', for: 3s, blocking: true}, {isolate: 'pods:app=db', for: 500ms, kinds: 'tcp.*'}"
     scenario = scenario_of(faults, f"image: redis, livenessProbe: {{{PROBE}}}", f"{OPEN}, {PING}")
@@ -74,6 +75,7 @@ def test_a_paused_server_accepts_connections_and_probes_but_does_not_reply():
     assert (verdict.outcome, "x connected" in summary(run, verdict)) == ("violated", True)
 
 
+@pytest.mark.fast
 def test_the_endpoints_of_a_node_without_power_are_silent_until_they_are_removed():
     run = play("poweroff: 'node-of:app=db', await: endpoints db = 1, wait: 1s", replicas=2, seconds=1)
     removed = next(m.time for m in run.moments if m.text.startswith("await"))
@@ -109,6 +111,7 @@ def test_only_a_new_container_without_a_probe_needs_the_time_of_startup(probe):
     assert not failed if probe else (0.5 < min(failed) and 2.2 < max(failed) < 2.8)
 
 
+@pytest.mark.fast(probe="")
 @pytest.mark.parametrize("probe", ["", "readinessProbe"])
 def test_a_containers_own_start_holds_for_clients_and_probes_alike(probe):
     container = 'image: redis, env: [{name: CAPSTAN_START_SECONDS, value: "1.5"}]'
@@ -116,6 +119,7 @@ def test_a_containers_own_start_holds_for_clients_and_probes_alike(probe):
     assert max(failed_after(run, run.strikes[0])) == pytest.approx(2.0 if probe else 1.5, abs=0.2)
 
 
+@pytest.mark.fast
 def test_the_options_are_read_and_written():
     ssl_request = OPEN.replace("db}", "db, sendHex: '00000008 04d2162f', reply: false}")
     scenario = read(dump(scenario_of("heal", workloads=f"{ssl_request}, {PING}", startup="3s")), "s.yaml", None, CHECKS)

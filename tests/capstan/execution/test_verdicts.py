@@ -94,6 +94,7 @@ def said():
     return {action: by_place[f"s.yaml:{line}"] for line, action in enumerate(MISSES, 14)}
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("action", [a for a in ACTION_FUNCTIONS if a not in CANNOT_MISS and "sim" in ACTIONS[a].worlds])
 def test_an_action_that_changed_nothing_says_so(said, action):
     hit, text = said[action]
@@ -109,6 +110,7 @@ def test_a_misspelt_label_beside_another_fault_is_not_green(checks):
     assert verdict.reason.endswith("nothing to hit: namespace default has no pods with app=ngnix")
 
 
+@pytest.mark.fast
 def test_killed_pods_are_the_evidence_of_a_delete():
     kills = "{delete: {kind: Pod, labels: app=nginx, amount: one, grace: 0s}, every: 500ms, repeat: 3}"
     run, verdict = play(NGINX, kills, checks="faults-hit")
@@ -117,6 +119,7 @@ def test_killed_pods_are_the_evidence_of_a_delete():
     assert re.findall(r"confirmed: pod/(\S+) deleted", summary(run, verdict)) == gone
 
 
+@pytest.mark.fast
 def test_the_numbers_of_an_effect_are_those_of_the_journal():
     entries = ("{loss: 50%, for: 500ms}", "{kill: store-1, for: 500ms, after: 1s}")
     run, _ = play(STORE, *entries, checks="faults-hit")
@@ -126,6 +129,7 @@ def test_the_numbers_of_an_effect_are_those_of_the_journal():
     assert kill.effect == f"store-1 ended; {reasons.count('host is down')} messages not delivered"
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("part", ["_inject", "_record"])
 def test_a_store_run_fails_if_its_nemesis_or_a_client_crashes(monkeypatch, part):
     monkeypatch.setattr(RegisterRun, part, lambda *_: 1 / 0)
@@ -133,6 +137,7 @@ def test_a_store_run_fails_if_its_nemesis_or_a_client_crashes(monkeypatch, part)
         world.run(RegisterRun(world, Plan(seconds=2.0), 1).run())
 
 
+@pytest.mark.fast
 def test_a_store_run_refuses_an_unknown_fault():
     with SimWorld(1) as world, pytest.raises(UsageError, match="unknown fault 'crush'"):
         RegisterRun(world, Plan(faults=("crush",)), 1)
@@ -182,6 +187,7 @@ def test_never_does_not_hold_because_the_observer_is_cut_off(fault):
     assert moment(run, "await").outcome == "violated"
 
 
+@pytest.mark.fast(blocking="true")
 @pytest.mark.parametrize(("blocking", "seconds"), [("true", 1.2), ("false", 0.0)])
 def test_a_blocking_entry_holds_up_the_next_to_its_last_repetition(blocking, seconds):
     flaps = f"{{pause: store-1, for: 200ms, every: 500ms, repeat: 3, blocking: {blocking}}}"
@@ -189,6 +195,7 @@ def test_a_blocking_entry_holds_up_the_next_to_its_last_repetition(blocking, sec
     assert moment(run, "next").time - run.strikes[1].since == pytest.approx(seconds, abs=0.01)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("entry", ["restart: store-1, every: 1s", "pause: store-1"])
 def test_a_blocking_entry_needs_an_end(entry):
     with pytest.raises(UsageError, match="s.yaml:7: .*blocking, and"):
@@ -215,6 +222,7 @@ def test_a_jitter_alone_spreads_the_delay():
     assert alone == uniform != constant
 
 
+@pytest.mark.fast
 def test_a_workload_may_have_any_name():
     names = ("Käufer am Abend", "Köufer am Abend", "顧客", "Shop_A", "x" * 300)
     workloads = "".join(f"- {{type: objects, name: {name}, clients: 2}}\n" for name in names)

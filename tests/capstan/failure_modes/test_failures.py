@@ -11,6 +11,7 @@ from cluster.base.errors import UsageError
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.fast
 def test_cases_are_the_control_and_every_single_and_double_loss():
     assert [len(case) for case in cases(3)] == [0] + 8 * [1] + 36 * [2]
     assert cases(3, ["disk+member", "member+disk", "nothing"]) == [("member", "disk"), ()]
@@ -19,6 +20,7 @@ def test_cases_are_the_control_and_every_single_and_double_loss():
             cases(masters, [word])
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("outages", "cell", "times"),
     [
@@ -49,6 +51,7 @@ def test_a_standby_and_the_routes_take_as_long_as_their_leases():
     assert '<td class="stops" data-function="heal">' in render_page(settings, [row])
 
 
+@pytest.mark.fast
 def test_without_a_majority_only_routes_work():
     assert outcomes(measure(Settings(lasting=5), ("member", "link"))) == "stops stops stops stops works stops"
 

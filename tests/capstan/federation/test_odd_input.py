@@ -98,6 +98,7 @@ def test_objects_written_by_hand_do_not_end_the_manager_or_make_it_write_for_eve
     simulate(main)
 
 
+@pytest.mark.fast
 def test_karmadas_example_of_a_service_across_clusters_applies():
     async def main(federation):
         hub = federation["hub"]

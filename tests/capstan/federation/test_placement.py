@@ -120,6 +120,7 @@ REFUSED = {
 }
 
 
+@pytest.mark.fast
 def test_a_bad_policy_is_reported_once_places_nothing_and_mends_itself():
     async def main(federation):
         hub = federation["hub"]
@@ -165,6 +166,7 @@ spec:
 """
 
 
+@pytest.mark.fast
 def test_placement_explains_a_custom_kind_and_a_member_that_is_cut_off(monkeypatch, capsys):
     async def main(federation):
         hub = federation["hub"]

@@ -24,6 +24,7 @@ from tests.proc.test_federation import WEB
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.fast
 def test_members_join_are_cut_off_and_leave():
     with capstan.Federation.simulated(members=["east"], workers=1, profile="kubernetes") as federation:
         federation.hub.apply(WEB)
@@ -64,6 +65,7 @@ def test_members_join_are_cut_off_and_leave():
         west.status()
 
 
+@pytest.mark.fast
 def test_a_run_in_the_hub_finds_the_workers_that_a_member_has_now():
     scenario = """
         capstan: 1
@@ -91,6 +93,7 @@ MANAGERS = {f"federation-manager-{i}": HostStatus(f"master-{i}", "running", 1) f
 HOSTS = {**MANAGERS, "east.apiserver-0": HostStatus("east.master-0", "paused", 1)}
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("rule", "link"),
     [
@@ -108,6 +111,7 @@ def test_the_status_judges_the_links_between_manager_and_apiservers(rule, link):
     )
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("words", "said"),
     [
@@ -153,6 +157,7 @@ def hub(tmp_path):
     return where
 
 
+@pytest.mark.fast
 def test_a_second_up_has_the_saved_options_and_changes_only_what_can_change(hub):
     plan = processes.plan(hub, request.read(["east"], {"workers": 1, "failover": True, "profile": "kubernetes"}))
     assert plan.federation == FederationMembers({"east": Member(workers=1, pull=True)}, failover=True)
@@ -163,6 +168,7 @@ def test_a_second_up_has_the_saved_options_and_changes_only_what_can_change(hub)
             processes.plan(hub, request.read(members, given))
 
 
+@pytest.mark.fast
 def test_a_member_is_an_ordinary_cluster_once_its_hub_is_gone(hub):
     east = hub.with_name("east")
     assert Layout.of(hub).data("east.store-0").resolve() == east / "data" / "store-0"
@@ -191,6 +197,7 @@ def test_a_cluster_that_does_not_fit_is_not_taken_in(hub, fields, said):
         asyncio.run(processes.spec_for_join(hub, "mine", Member()))
 
 
+@pytest.mark.fast
 def test_a_restored_hub_has_the_members_of_its_folder(hub):
     old = ClusterSpec(1, 0, federation=FederationMembers({"west": Member()}, failover=True))
     assert list(_spec_for(hub, old, 0, 0, inferred=False).federation.members) == ["east"]
@@ -200,11 +207,13 @@ def test_a_restored_hub_has_the_members_of_its_folder(hub):
             _spec_for(where, spec, 0, 0, inferred=False)
 
 
+@pytest.mark.fast
 def test_the_name_hub_points_to_the_real_name(hub):
     with pytest.raises(capstan.UsageError, match=f"use --cluster {hub.name}$"):
         load_spec(hub.with_name("hub"))
 
 
+@pytest.mark.fast
 def test_a_whole_cluster_that_is_paused_is_resumed_by_its_name(hub):
     states = {"store-0": "running", "east.store-0": "stopped", "east.kubelet-0": "stopped"}
     states |= {"west.store-0": "stopped", "west.kubelet-0": "running"}

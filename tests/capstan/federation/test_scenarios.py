@@ -99,12 +99,14 @@ def struck():
     return scenario, simulate(scenario, 1)
 
 
+@pytest.mark.fast
 def test_faults_on_clusters_have_short_names_and_are_confirmed(struck):
     _, run = struck
     assert run.meta.complete
     assert [(fault.name, fault.proof) for fault in run.strikes] == [(name, "confirmed") for name in FAULTS.values()]
 
 
+@pytest.mark.fast
 def test_a_fault_is_recorded_under_the_names_of_the_world_and_stays_in_its_cluster(struck):
     by_name = {fault.name: fault for fault in struck[1].strikes}
     assert by_name["kill store-0 in east"].targets == ("east.store-0",)
@@ -121,6 +123,7 @@ def test_a_fault_is_recorded_under_the_names_of_the_world_and_stays_in_its_clust
     assert not [host for host in cut_off if "observer" in host]
 
 
+@pytest.mark.fast
 def test_a_pinned_timeline_names_the_same_targets_and_shrinks(struck):
     scenario, run = struck
     between_two = ("delay", "api")  # the record does not say which end a target was
@@ -177,6 +180,7 @@ def observed():
     return simulate(read(TIMELINE), 1)
 
 
+@pytest.mark.fast
 def test_conditions_see_the_hub_and_members_that_are_cut_off_but_not_those_that_are_off(observed):
     assert observed.meta.complete
     assert outcomes(observed) == [
@@ -250,6 +254,7 @@ def test_an_observer_waits_for_kinds_that_the_manager_has_not_defined_yet():
         world.run(main(world))
 
 
+@pytest.mark.fast
 def test_a_simulated_federation_takes_the_same_entries_and_conditions():
     with Federation.simulated(members=["east", "west"], workers=1) as federation:
         hub = federation.hub

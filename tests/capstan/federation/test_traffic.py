@@ -67,6 +67,7 @@ def answers(run, since, until):
     return {workload: "/".join(sorted(members)) for workload, members in found.items()}
 
 
+@pytest.mark.fast
 def test_each_fault_hits_the_requests_whose_way_it_is_on():
     run = simulate(read(SCENARIO % (WORKLOADS, TIMELINE), "s.yaml", None, CHECKS), 1)
     assert answers(run, 0, run.strikes[0].since - 0.1) == {"far": "east", "west": "west", "east": "east"}

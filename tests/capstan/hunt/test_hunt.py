@@ -55,6 +55,7 @@ def test_it_goes_on_after_a_finding_and_groups_by_kind():
     assert (hunt.statistics.done, hunt.statistics.repeated_seeds, hunt.outcome) == (20, 1, "violated")
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("name", ["store", "cluster", "federation"])
 @pytest.mark.parametrize("first", [0, 10**12])
 def test_it_tries_each_theme_once_before_it_repeats_one(name, first):
@@ -80,6 +81,7 @@ def test_a_range_of_seeds_is_kept_and_the_themes_that_it_lacks_are_named():
     assert hunt_progress.untried_lines(hunt) == ["themes not tried: votes, reads"]
 
 
+@pytest.mark.fast
 def test_it_holds_only_if_every_check_has_judged_some_run():
     def result_of(seed):
         return (
@@ -123,6 +125,7 @@ def test_a_run_that_raises_is_a_finding():
     assert (finding.runs, finding.first.raised, hunt.outcome) == (3, True, "violated")
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("entries", "outcome"),
     [
@@ -186,6 +189,7 @@ def capstan(tmp_path, monkeypatch, capsys):
     return call
 
 
+@pytest.mark.fast
 def test_a_finding_replays_from_its_seed_and_as_an_ordinary_file(capstan, tmp_path):
     status, printed = capstan(*"hunt weak.yaml --seeds 4 --jobs 1 --shrink-for 1s --out found -o json".split())
     summary = json.loads(printed)
@@ -206,6 +210,7 @@ def test_a_finding_replays_from_its_seed_and_as_an_ordinary_file(capstan, tmp_pa
     assert capstan("run", finding["shrunk"]["file"], "--no-report")[0] == 1
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("words", "said"),
     [

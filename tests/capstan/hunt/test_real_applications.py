@@ -186,6 +186,7 @@ def test_a_voter_loses_power_only_when_the_old_leader_is_back():
     assert named == {each["heal"] for each in walk([move]) if "heal" in each} != set()
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("kind", "everyone"),
     [
@@ -209,6 +210,7 @@ def test_no_operation_takes_data_or_more_pods_than_it_may():
     assert possible(hunt(at_once, down="all")) - possible(hunt(at_once)) == {"rollout"}
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("kind", "replicas", "rolling", "down"),
     [
@@ -253,12 +255,14 @@ def test_pods_of_clients_and_bystanders_are_spared():
     assert "pod:other-0" in str(drawn(hunt(*both), 20))
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("older", [{"themes": ["nodes"]}, {"without": ["kubelets-lag"]}])
 def test_a_file_that_names_the_faults_of_clusters_keeps_them(older):
     assert catalogue_of(hunt(**older)).name == "cluster"
     validate(hunt(**older), "proc")
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("nemesis", "text"),
     [
@@ -296,6 +300,7 @@ def test_an_entry_can_wait_for_the_whole_steady_state():
         read(timeline=timeline, checks=["faults-hit"])
 
 
+@pytest.mark.fast
 def test_the_workloads_that_a_hunt_breaks_are_judged_as_one_application():
     fixed = for_seed(hunt(workload("primary", 1), workload("replica", 2)), 1, "proc")
     assert fixed.application == "default/app=primary;default/app=replica"

@@ -63,7 +63,6 @@ def forgets_syncs(text, is_crowded):
     return LOST if "poweroff" in text else HOLDS
 
 
-@pytest.mark.slow
 def test_a_hunt_that_is_stopped_twice_keeps_its_finding_and_repeats_no_run(tmp_path):
     parts = Workers(forgets_syncs, 6), Workers(forgets_syncs, 7), Workers(forgets_syncs)
     assert carry_out(tmp_path, parts[0], shrink_seconds=math.inf).tally.statistics.interrupted

@@ -132,7 +132,6 @@ def test_the_members_are_those_that_the_policies_name():
     assert "the Service shop/front, because a federation gets no drawn clients" in notes[1]
 
 
-@pytest.mark.slow
 def test_a_drain_that_a_budget_refuses_names_the_budget_and_the_seed(monkeypatch):
     monkeypatch.setattr(machine, "EVICTION_TIMEOUT", 0.3)
     budget = """  - apiVersion: policy/v1

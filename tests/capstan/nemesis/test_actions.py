@@ -28,6 +28,7 @@ pytestmark = pytest.mark.slow
 Look = Callable[[SimWorld, Runner], None]
 
 
+@pytest.mark.fast
 def test_each_action_of_the_table_has_a_function() -> None:
     control = {"wait", "await", "heal", "parallel", "sequence", "say", "sync", "call"}
     assert set(ACTION_FUNCTIONS) | control == set(ACTIONS)
@@ -125,6 +126,7 @@ def test_a_fault_takes_effect_and_is_undone_in_time(action: str) -> None:
     assert run.meta.complete
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("action", LINKS)
 def test_a_fault_is_undone_when_the_run_is_interrupted(action: str) -> None:
     args, look = LINKS[action]
@@ -170,6 +172,7 @@ def of_once(action: str) -> Scenario:
     return make_scenario(step(action, args, after=1.0), step("wait", {"for": 3.0}), shape=shape)
 
 
+@pytest.mark.fast(action=["replaceMember", "shrink"])
 @pytest.mark.parametrize("action", ONCE)
 def test_other_actions_have_evidence(action: str) -> None:
     run = simulated(of_once(action))
@@ -263,6 +266,7 @@ def test_objects_are_applied_scaled_changed_and_deleted() -> None:
     assert images == {"nginx", "nginx:1.27"}
 
 
+@pytest.mark.fast
 def test_a_minority_with_the_leader_may_be_cut_off_one_way() -> None:
     run = simulated(make_scenario(step("partition", {"shape": "minority-with-leader", "oneWay": True}, lasting=1.0)))
     (cut,) = run.strikes

@@ -39,6 +39,7 @@ def test_a_killed_container_stays_down_until_the_fault_ends(cluster):
     assert status(cluster)["restartCount"] == 1
 
 
+@pytest.mark.fast
 def test_restart_kills_once_and_ends_a_kill(cluster):
     cluster.kill("pod:web", containers="app")
     [fault] = cluster.strike("restart: pods-on:worker-0")
@@ -137,6 +138,7 @@ def test_what_cannot_be_meant_is_refused(cluster, entry, why):
     assert cluster.status().rules == ()
 
 
+@pytest.mark.fast
 def test_the_mount_of_the_service_account_counts_as_a_volume_only_if_it_is_named(cluster):
     path = "/var/run/secrets/kubernetes.io/serviceaccount"
     app = {"name": "app", "image": "nginx", "volumeMounts": [{"name": "token", "mountPath": path}]}
@@ -151,6 +153,7 @@ def test_the_mount_of_the_service_account_counts_as_a_volume_only_if_it_is_named
     assert VolumeFault(volume=path, spared=path).covers(path, "token")
 
 
+@pytest.mark.fast
 def test_a_volume_that_the_container_does_not_mount_is_refused_with_those_that_it_does(cluster):
     app, side = ({"name": n, "image": "nginx", "volumeMounts": [{"name": "v", "mountPath": f"/{n}/"}]} for n in "ab")
     cluster.apply(pod("db", app, side, volumes=[{"name": "v", "emptyDir": {}}]))
@@ -167,6 +170,7 @@ def test_a_volume_that_the_container_does_not_mount_is_refused_with_those_that_i
     assert len(cluster.status().rules) == 1
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("pattern", ["wal", "wal/", "./wal", "wal/*", "w*l", "/data/wal", "/data/wal/*", "*.log"])
 def test_files_are_named_from_the_mount_or_from_the_root_and_a_folder_has_its_contents(pattern):
     rule = VolumeFault(files=(pattern,))

@@ -63,6 +63,7 @@ def played(request):
     return run, evaluate(run, scenario.checks)
 
 
+@pytest.mark.fast
 def test_evictions_are_repeated_until_the_budget_has_let_each_pod_go(played):
     run, _ = played
     fault = run.strikes[0]
@@ -74,6 +75,7 @@ def test_evictions_are_repeated_until_the_budget_has_let_each_pod_go(played):
     assert deleted >= set(fault.targets)
 
 
+@pytest.mark.fast
 def test_a_pod_that_a_budget_keeps_is_recorded_with_that_budget(played, tmp_path):
     run, verdict = played
     evict, drain = run.strikes[1:3]
@@ -95,6 +97,7 @@ def test_a_watched_eviction_is_not_repeated_while_its_budget_stays_full(monkeypa
     assert (asked.count("a"), asked.count("b")) == (2, 2), "at the beginning and at the time limit"
 
 
+@pytest.mark.fast
 def test_labels_mean_the_one_node_or_zone_with_most_of_the_pods(played):
     assert [fault.targets for fault in played[0].strikes[3:]] == [
         ("worker-0",),
@@ -111,6 +114,7 @@ def test_within_limits_the_action_unless_it_limits_a_condition():
         assert [(step.time_limit, step.within) for step in each.timeline] == [(None, 60), (60, 60), (None, 5)]
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("entry", "said"),
     [

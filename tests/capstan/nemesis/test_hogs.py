@@ -87,6 +87,7 @@ def test_an_ok_needs_the_consequence_that_could_spoil_it(case):
     assert remedy in verdict.reason
 
 
+@pytest.mark.fast
 def test_what_real_containers_lack():
     def as_real(run, effect="", **args):
         [fault] = run.strikes
@@ -101,6 +102,7 @@ def test_what_real_containers_lack():
     assert "did not use up its node's CPU" in as_real(unlimited, cpu=4).reason
 
 
+@pytest.mark.fast
 def test_what_the_two_ways_to_fill_a_disk_lack():
     run, _ = play(web({}), {"stress": "pods:app=web", "disk": "1Gi"}, AVAILABLE)
     [fault], pods = run.strikes, Inventory(run).pods
@@ -115,6 +117,7 @@ def test_what_the_two_ways_to_fill_a_disk_lack():
     assert lacks(("worker-0",), way="full", files="*.log") == lacks(way="full") == []
 
 
+@pytest.mark.fast
 def test_no_cores_are_not_called_unset():
     with pytest.raises(UsageError, match="with CPU_CORES 0"):
         litmus("pod-cpu-hog", CPU_CORES=0)
@@ -135,11 +138,13 @@ def evicted(run):
     return sorted({each["involvedObject"]["name"] for each in events if each["reason"] == "Evicted"})
 
 
+@pytest.mark.fast(percent=80)
 @pytest.mark.parametrize(("percent", "victims"), [(80, 0), (120, 1)])
 def test_a_disk_is_filled_by_its_limit(percent, victims):
     assert len(evicted(litmus("disk-fill", FILL_PERCENTAGE=percent))) == victims
 
 
+@pytest.mark.fast
 def test_a_hog_puts_its_node_under_pressure_and_leaves_no_pod():
     run = litmus("node-memory-hog", MEMORY_CONSUMPTION_PERCENTAGE=99, TARGET_NODES="worker-1")
     [victim] = evicted(run)
@@ -147,6 +152,7 @@ def test_a_hog_puts_its_node_under_pressure_and_leaves_no_pod():
     assert [each.type for each in run.events if each.object["metadata"]["name"] == victim][-1] == "DELETED"
 
 
+@pytest.mark.fast(value=20000)
 @pytest.mark.parametrize(
     ("variable", "value", "mebibytes"),
     [("MEBIBYTES", 20000, 7168), ("PERCENTAGE", 100, 7168), ("MEBIBYTES", 500, 500)],

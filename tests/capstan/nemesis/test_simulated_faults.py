@@ -9,6 +9,7 @@ import capstan
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.fast
 def test_faults_end_by_id_by_time_in_the_old_way_or_all_at_once():
     with capstan.Cluster.simulated(masters=1, workers=2) as cluster:
 
@@ -32,6 +33,7 @@ def test_faults_end_by_id_by_time_in_the_old_way_or_all_at_once():
         assert (stopped(), cluster.faults()) == (set(), [])
 
 
+@pytest.mark.fast
 def test_a_ring_is_one_fault_whose_rules_keep_their_ids():
     with capstan.Cluster.simulated(masters=1, workers=4) as cluster:
         [id] = cluster.fault("partition", shape="majorities-ring", of="all").ids
@@ -111,6 +113,7 @@ def test_replicas_that_an_earlier_fault_keeps_apart_violate_nothing():
     assert "but isolate store-2 was in force before the run" in result.reason
 
 
+@pytest.mark.fast
 def test_a_clock_shows_the_latest_fault_that_is_left():
     with capstan.Cluster.simulated(masters=1, workers=1) as cluster:
         machine = cluster._async._running.context.world.network.hosts["kubelet-0"].machine

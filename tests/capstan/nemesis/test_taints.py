@@ -46,6 +46,7 @@ def test_the_last_of_two_faults_removes_their_taint(cluster, first_to_end):
     assert taints_of(cluster) == []
 
 
+@pytest.mark.fast
 def test_a_fault_whose_taint_was_removed_by_hand_does_not_hold_a_later_one(cluster):
     earlier = cluster.fault("taint", "worker-0", **FIELDS)
     by_hand(cluster, OF_USER)
@@ -54,11 +55,13 @@ def test_a_fault_whose_taint_was_removed_by_hand_does_not_hold_a_later_one(clust
     earlier.heal()
 
 
+@pytest.mark.fast
 def test_why_names_the_fault(cluster):
     with cluster.fault("taint", "worker-0", **FIELDS):
         assert "because worker-0 was tainted" in str(cluster.why("node/worker-0"))
 
 
+@pytest.mark.fast
 def test_a_key_that_the_api_refuses_leaves_nothing(cluster):
     with pytest.raises(capstan.StatusError, match="name part must consist of"):
         cluster.fault("taint", "workers", key="two words")

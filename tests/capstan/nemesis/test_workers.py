@@ -103,12 +103,14 @@ def test_a_run_in_a_simulated_cluster_finds_a_worker_as_its_user_has_left_it(act
     assert {each.outcome == "ok" for each in run.operations if each.start < end} == {is_answered}
 
 
+@pytest.mark.fast
 def test_an_idle_container_ends_with_0_as_a_real_one_does():
     run, _ = play({"idle": "pod:web", "for": "4s"}, at_least="1%")
     container = container_of(run)
     assert (container["restartCount"], container["lastState"]["terminated"]["exitCode"]) == (2, 0)
 
 
+@pytest.mark.fast(action="pause")
 @pytest.mark.parametrize("action", ["pause", "poweroff"])
 def test_a_fault_of_a_killed_worker_hits_the_containers_that_ran_on(action):
     run, verdict = play({"kill": "worker-0"}, {action: "worker-0", "after": "1s", "for": "4s"})
@@ -116,6 +118,7 @@ def test_a_fault_of_a_killed_worker_hits_the_containers_that_ran_on(action):
     assert not [gap for gap in verdict.untested if "no pod" in gap]
 
 
+@pytest.mark.fast
 def test_why_does_not_take_a_pause_for_ended_while_a_power_cut_has_replaced_it():
     with Cluster.simulated(masters=1, workers=2) as cluster:
         cluster.pause("worker-0")

@@ -57,7 +57,6 @@ def test_a_cluster_shows_its_hosts_and_faults_and_then_that_it_is_closed():
     assert Shown(cluster).texts[0] == "closed"
 
 
-@pytest.mark.slow
 def test_showing_a_simulated_cluster_changes_nothing_in_it():
     async def main(cluster, show):
         await cluster.isolate("worker-0", lasting=1)

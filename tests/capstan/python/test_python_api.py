@@ -44,6 +44,7 @@ def test_importing_it_imports_nothing_and_every_name_is_there():
     assert not hasattr(capstan, "cluster")
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("name", ["cluster", "store"])
 def test_a_module_that_hides_a_package_is_named(tmp_path, name):
     (tmp_path / f"{name}.py").write_text("")
@@ -51,6 +52,7 @@ def test_a_module_that_hides_a_package_is_named(tmp_path, name):
     assert f"{name}.py hides the package '{name}'" in done.stderr.decode()
 
 
+@pytest.mark.fast
 def test_both_forms_have_the_same_methods():
     def public(cls):
         return {name for name in dir(cls) if not name.startswith("_")}
@@ -95,6 +97,7 @@ def test_bad_objects_leave_nothing_half_done(cluster, given, text):
     assert cluster.get("cm", "first") is None
 
 
+@pytest.mark.fast
 def test_a_failed_wait_has_the_answer_of_why(cluster):
     web = yaml.safe_load(WEB)
     web["spec"]["template"]["spec"]["nodeSelector"] = {"disk": "none"}
@@ -149,6 +152,7 @@ def test_mistakes_are_refused_and_change_nothing(cluster, call, text):
     assert cluster.status() == before
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("options", "text"),
     [
@@ -165,6 +169,7 @@ def test_wrong_options(options, text):
         capstan.Cluster.simulated(**options)
 
 
+@pytest.mark.fast
 def test_names_follow_the_members_and_workers_that_there_are(cluster):
     cluster.apply(config_map("kept"))
     assert cluster.add_worker("worker-5") == "worker-5"
@@ -252,6 +257,7 @@ def test_a_seed_repeats_and_works_inside_of_a_running_loop():
     assert play(1) == asyncio.run(as_in_a_notebook()) != play(2)
 
 
+@pytest.mark.fast
 def test_conditions_and_strikes_know_custom_resources(cluster):
     cluster.apply(Path(capstan.__file__).parents[1] / "labs" / "operators" / "definition.yaml")
     [definition] = cluster.list("crd")
@@ -265,6 +271,7 @@ def test_conditions_and_strikes_know_custom_resources(cluster):
     assert cluster.get(kind, "w") is None
 
 
+@pytest.mark.fast
 def test_ctrl_c_ends_the_call_and_not_the_cluster(cluster):
     cluster._caller.loop.world.loop.call_later(5, signal.pthread_kill, threading.get_ident(), signal.SIGINT)
     with pytest.raises(KeyboardInterrupt):

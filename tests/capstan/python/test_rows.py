@@ -43,6 +43,7 @@ def result(tmp_path_factory):
     return capstan.run(folder / "s.yaml", world="sim", out=folder / "run")
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("table", TABLES)
 def test_rows_are_flat_documented_and_the_same_from_the_folder(result, table):
     rows = result.rows(table)
@@ -52,6 +53,7 @@ def test_rows_are_flat_documented_and_the_same_from_the_folder(result, table):
     assert capstan.load(result.folder).rows(table) == rows
 
 
+@pytest.mark.fast
 def test_the_tables_agree_about_a_lost_node(result):
     [fault] = result.rows("faults")
     node = fault["targets"].split()[0]
@@ -67,6 +69,7 @@ def test_the_tables_agree_about_a_lost_node(result):
     assert any(abs(row["time"] - marked["time"]) < 0.1 and node in row["text"] for row in decisions)
 
 
+@pytest.mark.fast
 def test_operations_have_their_staleness_and_the_requests_that_they_stand_for(result):
     operations = (
         Operation("a", 0, "write", "k", 1, 0.0, 1.0, "ok"),
@@ -84,6 +87,7 @@ def test_operations_have_their_staleness_and_the_requests_that_they_stand_for(re
     ]
 
 
+@pytest.mark.fast
 def test_secret_values_are_masked_also_if_only_a_manifest_has_them(result):
     facts = {"seen": "it is hunter2hunter2", "password": "anything", "token": 34, "n": {"token": 918273645}}
     note = (1.0, 1, "h", 1, DECISION, {"subject": "x", "rule": "of-another-release", "facts": facts})
@@ -95,6 +99,7 @@ def test_secret_values_are_masked_also_if_only_a_manifest_has_them(result):
         assert shown == {"seen": "it is ***", "password": "***", "token": 34, "n": {"token": "***"}}
 
 
+@pytest.mark.fast
 def test_export_writes_every_table_or_prints_one(result, tmp_path, capsys):
     assert main(["export", str(result.folder), "--out", str(tmp_path)]) == 0
     assert capsys.readouterr().out.split() == [str(tmp_path / f"{name}.csv") for name in TABLES]

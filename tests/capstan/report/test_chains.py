@@ -29,6 +29,7 @@ def run_with_markup():
     return replace(store_run(), records=tuple(map(marked, store_run().records)))
 
 
+@pytest.mark.fast
 def test_the_main_chain_follows_the_verdict_as_plain_html():
     run = run_with_markup()
     page = render_report(run, verdict(), Limits(chains=1))
@@ -39,6 +40,7 @@ def test_the_main_chain_follows_the_verdict_as_plain_html():
     assert re.search(r"leaves out \d+ of them; <code>capstan why", page)
 
 
+@pytest.mark.fast
 def test_a_page_with_little_room_keeps_the_reactions_to_a_fault():
     whole, few = (chains_of(cluster_run(), verdict(), most) for most in (400, 6))
     assert whole.left_out == 0
@@ -47,6 +49,7 @@ def test_a_page_with_little_room_keeps_the_reactions_to_a_fault():
     assert few.main["subject"] in [chain["subject"] for chain in few.others]
 
 
+@pytest.mark.fast
 def test_a_run_of_an_earlier_release_says_that_it_has_no_reasons():
     old = replace(store_run(), records=tuple(record for record in store_run().records if record[4] not in REASONS))
     page = render_report(old, verdict())

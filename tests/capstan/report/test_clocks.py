@@ -26,6 +26,7 @@ def test_a_poweroff_of_a_worker_has_all_failover_steps() -> None:
     assert run.strikes[0].since - 0.6 < clock.since <= run.strikes[0].since
 
 
+@pytest.mark.fast
 def test_without_messages_times_count_from_the_start_of_the_fault() -> None:
     (clock,) = node_failovers(cluster_run())
     assert clock.since == cluster_run().strikes[0].since
@@ -39,6 +40,7 @@ def test_a_run_without_timing_or_objects_has_no_failovers() -> None:
     assert node_failovers(store_run()) == []
 
 
+@pytest.mark.fast
 def test_a_fault_too_short_for_notready_has_no_failover() -> None:
     run = cluster_run()
     brief = replace(run.strikes[0], until=run.strikes[0].since + 0.5)
@@ -46,12 +48,14 @@ def test_a_fault_too_short_for_notready_has_no_failover() -> None:
     assert node_failovers(replace(run, strikes=(brief,), events=quiet)) == []
 
 
+@pytest.mark.fast
 def test_a_fault_of_another_component_has_no_failover() -> None:
     run = cluster_run()
     proxy = replace(run.strikes[0], action="kill", targets=("proxy-0",))
     assert node_failovers(replace(run, strikes=(proxy,))) == []
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("seconds", "text"),
     [
@@ -65,12 +69,14 @@ def test_the_comparison_of_a_step_with_its_prediction(seconds: float | None, tex
     assert compare_to_prediction(FailoverStep("detected", seconds, (2.0, 3.0))) == text
 
 
+@pytest.mark.fast
 def test_unknown_fields_of_the_timing_are_ignored() -> None:
     run = cluster_run()
     newer = replace(run, meta=replace(run.meta, timing={**run.meta.timing, "from_the_future": 1.0}))
     assert timing_of(newer) == timing_of(run) is not None
 
 
+@pytest.mark.fast
 def test_a_step_is_missing_only_if_the_node_was_away_at_its_time() -> None:
     run = cluster_run()
     (whole,) = node_failovers(run)
@@ -82,6 +88,7 @@ def test_a_step_is_missing_only_if_the_node_was_away_at_its_time() -> None:
     assert (long.not_due, compare_to_prediction(long.steps[3])) == ((), "not observed")
 
 
+@pytest.mark.fast
 def test_the_failover_of_a_later_fault_is_not_that_of_an_earlier_one() -> None:
     run = cluster_run()
     since = run.strikes[0].since

@@ -46,6 +46,7 @@ def scene(run):
     return found
 
 
+@pytest.mark.fast(case="unbound")
 @pytest.mark.parametrize(
     ("case", "subject", "field"),
     [
@@ -63,6 +64,7 @@ def test_the_chain_is_about_the_condition_and_has_its_root(case, subject, field)
     assert said(failing(case)).count(root.text) == 1, "the answers about its pods have the same root"
 
 
+@pytest.mark.fast
 def test_a_condition_that_no_manifest_asks_for_gets_the_answer_about_its_workload():
     found = scene(failing("as wanted"))
     assert "Deployment web" in found.sentences[0]
@@ -83,12 +85,14 @@ def test_a_selector_that_is_like_no_workload_is_shown_with_the_labels_that_there
     assert "default/app=web" in said(failing("misspelt"))
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("case", ["misplaced", "misspelt", "unbound"])
 def test_a_run_in_a_round_of_the_gym_names_no_root_in_a_manifest(case):
     run = failing(case)
     assert said(replace(run, meta=replace(run.meta, in_gym_round=True))) == said(without_reasons(run))
 
 
+@pytest.mark.fast
 def test_a_restart_that_does_not_come_waits_for_the_grace_period():
     probe = "livenessProbe: {httpGet: {port: 80}, periodSeconds: 1, failureThreshold: 1}"
     rest = "steadyState: [pods app=web ready = 2]\nsettle: 0s\nchecks: [faults-hit]\ntimeline:\n"

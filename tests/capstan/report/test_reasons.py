@@ -64,6 +64,7 @@ def test_the_main_chain_is_about_the_failed_check_or_the_failed_condition_or_a_r
     assert chain_of(without_reasons(run)) is None
 
 
+@pytest.mark.fast
 def test_a_pod_that_is_deleted_during_a_failover_does_not_count_as_evicted():
     def recreated(run):
         (clock,) = node_failovers(run)
@@ -72,6 +73,7 @@ def test_a_pod_that_is_deleted_during_a_failover_does_not_count_as_evicted():
     assert [recreated(without_reasons(lost_node())), recreated(lost_node())] == new_pods()
 
 
+@pytest.mark.fast
 def test_a_failed_condition_names_its_recorded_cause_and_no_harmless_fault():
     text = said(lost_node())
     assert "because worker-1 lost power" in text.partition("Why: ")[2]

@@ -146,7 +146,6 @@ def test_what_the_schema_allows(change: dict[str, Any]) -> None:
     assert errors({**STORY, **change}) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [

@@ -50,6 +50,7 @@ def repositories():
     write("argo/apps.yaml", application("web", "web", "default", "prod"), staging)
 
 
+@pytest.mark.fast
 def test_clusters_with_different_applications_are_listed():
     for cluster, name in (("attic", "tools"), ("hall", "shop")):
         write(f"clusters/{cluster}/sync.yaml", sync(name, name))
@@ -58,6 +59,7 @@ def test_clusters_with_different_applications_are_listed():
     assert deployed(apps=["shop"])[0] == deployed(excluded=["clusters/attic"])[0] == {"default/shop": 1}
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("top", ["clusters", "regions"])
 def test_clusters_of_plain_manifests_are_listed_although_nothing_collides(top):
     write(f"{top}/paris/web.yaml", deployment())
@@ -65,6 +67,7 @@ def test_clusters_of_plain_manifests_are_listed_although_nothing_collides(top):
     assert {title: len(found) for title, found in offered(".").items()} == {f"{top}/paris": 1, f"{top}/tokyo": 2}
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("differing", [deployment(replicas=1), budget()], ids=["workload", "budget"])
 def test_regions_are_not_mixed_although_they_share_a_file(differing):
     for region in ("east", "west"):
@@ -76,6 +79,7 @@ def test_regions_are_not_mixed_although_they_share_a_file(differing):
     assert {region: "default/search" in own for region, own in found.items()} == {"east": False, "west": True}
 
 
+@pytest.mark.fast
 def test_installations_that_are_files_of_one_folder_are_listed_one_by_one():
     for name, replicas in (("ribbon", 1), ("clusterip", 2)):
         write(f"k8s/{name}.yaml", deployment("web", replicas=replicas), deployment("db"))
@@ -128,6 +132,7 @@ def test_environments_are_listed_if_only_together_they_are_too_many(monkeypatch)
     assert list(offered("k8s").values()) == list(offered("apps.yaml").values()) == expected
 
 
+@pytest.mark.fast
 def test_clusters_that_get_the_same_objects_need_no_choice():
     write("web/web.yaml", workload())
     write("apps.yaml", *(application(f"web-{name}", "web", cluster=name) for name in ("eu", "us")))

@@ -55,7 +55,6 @@ def found(folder, fault, options=(), **workloads):
     return {each.full_id.replace("/web.", "/"): each for each in shown}
 
 
-@pytest.mark.slow
 def test_the_strategy_is_named_unless_the_pod_has_to_stop_first(tmp_path):
     findings = found(
         tmp_path,
@@ -93,26 +92,22 @@ def test_a_setting_that_lets_a_hang_last_for_minutes_is_a_flaw(tmp_path):
     assert findings["slow-readiness-probe/ready"].patch_helped
 
 
-@pytest.mark.slow
 def test_an_initial_delay_is_a_flaw_unless_the_program_needs_it(tmp_path):
     late = alone(STORE | probe("readiness", initialDelaySeconds=90))
     findings = found(tmp_path, "kill", {"start_times": {"slow/web": 80.0}}, quick=late, slow=late)
     assert [id for id, each in findings.items() if each.is_flaw] == ["long-initial-delay/quick"]
 
 
-@pytest.mark.slow
 def test_a_toleration_of_everything_keeps_the_pod_on_a_lost_node(tmp_path):
     findings = found(tmp_path, "power", {"nodes": 2}, a=alone(STORE, pod={"tolerations": [{"operator": "Exists"}]}))
     assert set(findings) == {"long-toleration/a", "single-instance/a"}
 
 
-@pytest.mark.slow
 def test_a_hook_sleeps_also_after_a_command_that_the_simulator_does_not_know(tmp_path):
     draining = hook("sh", "-c", "curl -X POST --unix /tmp/admin http://localhost/fail; sleep 5")
     assert found(tmp_path, "delete", a=deployment(container=HASTY | draining)) == {}
 
 
-@pytest.mark.slow
 def test_a_workload_that_does_not_start_has_its_reason(tmp_path):
     app = application(
         *(deployment(container=CAREFUL), service(), claim()),
@@ -128,7 +123,6 @@ def test_a_workload_that_does_not_start_has_its_reason(tmp_path):
     }
 
 
-@pytest.mark.slow
 def test_a_workload_without_a_service_is_tried_for_what_it_may_block(tmp_path):
     queue = deployment("queue", 1, container=MOUNTING, pod=WITH_CLAIM)
     app = application(deployment(container=CAREFUL), service(), queue, claim(), budget("queue", minAvailable=1))

@@ -84,6 +84,7 @@ def test_staging_does_not_replace_a_template_for_production():
     assert staging == {"default/shop": 2}
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("file", "image"),
     [
@@ -104,6 +105,7 @@ def test_a_placeholder_for_the_namespace_gets_that_of_the_option():
     assert chosen(namespace="live") == (["live/shop"], [])
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     "text",
     [
@@ -121,6 +123,7 @@ def test_a_template_whose_placeholders_decide_the_answer_is_unread(text):
     assert chosen() == (["default/web"], ["shop.j2"])
 
 
+@pytest.mark.fast
 def test_what_fails_outside_of_the_application_is_not_unread():
     write("k8s/web.yaml", deployment())
     for file in ("k8s/web.yaml.j2", "examples/a.j2", "tests/.k8s/a.yaml", "README.md.tpl"):

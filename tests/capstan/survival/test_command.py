@@ -101,6 +101,7 @@ def test_an_image_that_is_not_at_hand_means_the_simulator_and_strict_fails_on_an
     assert ElementTree.parse(survival.folder / "junit.xml").find("*/*/failure") is not None
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("objects", "words", "said"),
     [
@@ -151,6 +152,7 @@ def test_an_application_that_does_not_work_gets_no_fault(objects, said, capsys):
     assert re.search(said, capsys.readouterr().err)
 
 
+@pytest.mark.fast
 def test_a_round_of_the_gym_is_not_healed(capsys):
     write(".capstan/dev/cluster.json", json.dumps(asdict(ClusterSpec(runtime="container"))))
     write(".capstan/dev/gym.json", "{}")

@@ -236,7 +236,6 @@ def cut(folder, *objects, kinds, bench=apps.SimulatedBench, **options):
     return study(apps.application(*objects), options, plan.Wishes(kinds, "worker-0"), bench(folder))
 
 
-@pytest.mark.slow
 def test_a_zone_leaves_each_kind_of_workload_to_its_own_fate(tmp_path):
     nightly = apps.obj("batch/v1", "CronJob", "nightly", spec={"schedule": "0 3 * * *"})
     nightly["spec"]["jobTemplate"] = {"spec": apps.job(app="nightly")["spec"]}
@@ -267,7 +266,6 @@ def test_a_zone_leaves_each_kind_of_workload_to_its_own_fate(tmp_path):
     assert sentences.summary(answer)[0] == "In a partition, the application gives up db until the cut heals."
 
 
-@pytest.mark.slow
 def test_a_job_alone_is_at_work_behind_the_cut(tmp_path):
     job = apps.job()
     job["spec"]["template"]["spec"] |= hasty()
@@ -276,7 +274,6 @@ def test_a_job_alone_is_at_work_behind_the_cut(tmp_path):
     assert answer.status == 1
 
 
-@pytest.mark.slow
 def test_a_daemon_set_alone_behind_a_local_service_answers_on_both_sides(tmp_path):
     service = apps.service("agent")
     service["spec"]["internalTrafficPolicy"] = "Local"

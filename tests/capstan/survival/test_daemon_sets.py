@@ -457,7 +457,6 @@ def test_a_chart_s_surge_with_a_host_port_is_one_flaw_whose_costs_are_said(tmp_p
     assert ["The Service agent loses more requests" in text for text in (diff, screen)] == [True, True]
 
 
-@pytest.mark.slow
 def test_a_quota_that_is_full_is_not_taken_for_a_missing_priority(tmp_path):
     quota = obj("v1", "ResourceQuota", "few", spec={"hard": {"pods": "1"}})
     survival = survive(application(agent(container=SMALL), quota), tmp_path, "full-node", nodes=1)
@@ -473,7 +472,6 @@ def test_each_scenario_is_violated_and_holds_with_the_patches(tmp_path):
     assert [verdict_of(tmp_path / each.proof.scenario).outcome for each in flaws] == ["holds"] * 4
 
 
-@pytest.mark.slow
 def test_a_priority_that_a_quota_forbids_is_not_offered(tmp_path):
     scope = {"matchExpressions": [{"scopeName": "PriorityClass", "operator": "In", "values": ["system-node-critical"]}]}
     quota = obj("v1", "ResourceQuota", "none", spec={"hard": {"pods": "0"}, "scopeSelector": scope})

@@ -109,6 +109,7 @@ def workload(draft, name="web"):
 # ── plain files ──────────────────────────────────────────────────────────────────────────────────────────────────
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("form", [str, lambda text: "\ufeff" + text.replace("\n", "\r\n")], ids=["lf", "windows"])
 def test_comments_and_layout_stay(form):
     write("web.yaml", form(WEB))
@@ -120,6 +121,7 @@ def test_comments_and_layout_stay(form):
     assert Path("web.yaml").read_bytes().decode() == form(expected)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("name", "text"),
     [
@@ -139,12 +141,14 @@ def test_a_file_of_any_form_takes_patches_and_new_objects(name, text):
     assert draft.application.budgets(workload(draft))
 
 
+@pytest.mark.fast
 def test_json_keeps_its_indentation():
     write("web.json", json.dumps(deployment(), indent="\t"))
     applied(["web.json"], sleep())
     assert Path("web.json").read_text() == json.dumps(deployment(container=HOOK), indent="\t")
 
 
+@pytest.mark.fast
 def test_a_list_in_json_takes_a_new_object_as_an_item():
     items = [deployment(container={"args": ["\N{SHOPPING TROLLEY}"]})]
     write("all.json", json.dumps({"apiVersion": "v1", "kind": "List", "items": items}, indent=4))
@@ -152,6 +156,7 @@ def test_a_list_in_json_takes_a_new_object_as_an_item():
     assert json.loads(Path("all.json").read_text())["items"][1] == budget()
 
 
+@pytest.mark.fast
 def test_a_first_field_can_give_way_to_another():
     write("web.yaml", deployment(), budget(minAvailable=2))
     change = wish("budget", {"minAvailable": None, "maxUnavailable": 1}, kind="PodDisruptionBudget")
@@ -159,6 +164,7 @@ def test_a_first_field_can_give_way_to_another():
     assert Path("web.yaml").read_text() == yaml.safe_dump_all([deployment(), budget()])
 
 
+@pytest.mark.fast
 def test_the_diff_applies_in_a_subfolder_of_a_repository_and_to_files_elsewhere(monkeypatch):
     subprocess.run(["git", "init", "-q", "--template="], check=True)
     write("deploy/a/web.yaml", WEB)
@@ -172,6 +178,7 @@ def test_the_diff_applies_in_a_subfolder_of_a_repository_and_to_files_elsewhere(
     assert Path("web.yaml").read_text() == Path("../b/copy.yaml").read_text() != WEB
 
 
+@pytest.mark.fast
 def test_a_patch_that_an_anchor_would_spread_is_left_out_alone():
     probes = "livenessProbe: &probe {tcpSocket: {port: 80}}\n          readinessProbe: *probe\n          args:"
     write("web.yaml", WEB.replace("args:", probes))
@@ -184,12 +191,14 @@ def test_a_patch_that_an_anchor_would_spread_is_left_out_alone():
     assert not applied(["web.yaml"], slower("readinessProbe")).left_out
 
 
+@pytest.mark.fast
 def test_a_file_in_another_encoding_is_left_out():
     Path("web.yaml").write_bytes(WEB.encode("utf-16"))
     draft = drafted(["web.yaml"], two(), guard())
     assert (draft.diff, set(draft.left_out.values())) == ("", {"web.yaml cannot be read as UTF-8"})
 
 
+@pytest.mark.fast
 def test_a_budget_joins_the_custom_resource_that_it_is_for():
     write("web.yaml", obj("argoproj.io/v1alpha1", "Rollout", "web", spec=deployment()["spec"]))
     assert not applied(["web.yaml"], guard()).left_out
@@ -222,6 +231,7 @@ class BlockScalars(yaml.SafeDumper):
         return True
 
 
+@pytest.mark.fast
 def test_any_change_of_any_text_gives_the_new_value():
     for seed in range(100):
         rng = random.Random(seed)
@@ -236,6 +246,7 @@ def test_any_change_of_any_text_gives_the_new_value():
         assert result.count("# first") + result.count("# last") == 2 * text.startswith("#"), seed
 
 
+@pytest.mark.fast
 def test_a_merged_field_is_overridden_below_the_merge():
     text = "a: &base\n  size: 1\nb:\n  <<: *base\n"
     assert yaml_edits.rewritten(text, lambda old: {**old, "b": {"size": 2}}) == f"{text}  size: 2\n"

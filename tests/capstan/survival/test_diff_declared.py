@@ -95,6 +95,7 @@ def test_a_folder_gets_its_patches_under_the_names_before_the_declaration(has_ku
     assert "my-" not in draft.diff
 
 
+@pytest.mark.fast
 def test_a_variable_of_flux_stays():
     write("cluster/apps.yaml", sync("apps", "./apps", postBuild={"substitute": {"PODS": "1"}}))
     write("apps/web.yaml", workload(replicas="${PODS}"))

@@ -127,7 +127,6 @@ def test_only_what_is_written_out_is_replaced(text, old, new, expected):
     assert [each.removeprefix("spec:\n") for each in texts] == expected
 
 
-@pytest.mark.slow
 def test_a_template_of_a_pipeline_keeps_its_placeholders():
     write("app/web.yaml.tpl", PIPELINE)
     assert not applied(["app"], two(), sleep(), guard()).left_out

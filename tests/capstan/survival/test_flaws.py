@@ -85,6 +85,7 @@ def proofs(survival):
     return {each.cause: each.proof and each.proof.helped for each in survival.flaws}
 
 
+@pytest.mark.fast
 def test_a_patch_that_does_not_help_is_reported_so(tmp_path):
     """The second replica is tied to the same node, and for that there is no patch."""
     mounting = CAREFUL | {"volumeMounts": [{"name": "keys", "mountPath": "/keys", "readOnly": True}]}

@@ -26,6 +26,7 @@ def survive(out, *options, replicas=1, first_line=""):
     return status, json.loads(Path(out, "survive.json").read_text())
 
 
+@pytest.mark.fast
 def test_a_known_outage_passes_when_its_lines_move_and_nothing_is_simulated_again(monkeypatch, capsys):
     status, first = survive("first", "--init")
     assert (status, first["findings"][0]["id"]) == (1, "one-replica/web")

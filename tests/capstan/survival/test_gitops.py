@@ -88,6 +88,7 @@ def deployed(*paths, unread=(), **options):
     return {"{namespace}/{name}".format(**obj["metadata"]): obj["spec"]["replicas"] for obj in found}, sources
 
 
+@pytest.mark.fast
 def test_flux_is_followed_from_the_chosen_cluster_and_through_its_cycle():
     for cluster, replicas in (("edge", 1), ("production", 3), ("staging", 2)):
         write(f"clusters/{cluster}/flux-system/sync.yaml", sync("flux-system", f"./clusters/{cluster}"))
@@ -143,6 +144,7 @@ def test_flux_merges_an_image_into_that_of_the_kustomization_and_argo_replaces_i
     assert web["spec"]["template"]["spec"]["containers"][0]["image"] == image
 
 
+@pytest.mark.fast
 def test_an_artifact_that_is_cut_out_of_the_repository_is_read_there():
     write("apps/live/web.yaml", workload())
     copy = {"from": "@all/apps/live/**", "to": "@artifact/live/"}
@@ -152,6 +154,7 @@ def test_an_artifact_that_is_cut_out_of_the_repository_is_read_there():
     assert deployed("sync.yaml")[0] == {"default/web": 1}
 
 
+@pytest.mark.fast
 def test_variables_come_from_a_configmap_that_another_kustomization_brings():
     write("app/web.yaml", workload(replicas="${PODS:=1}"))
     app = sync("app", "app", postBuild={"substituteFrom": [{"kind": "ConfigMap", "name": "vars"}]})
@@ -165,18 +168,21 @@ def test_variables_come_from_a_configmap_that_another_kustomization_brings():
     assert deployed()[0] == {"default/web": 6}
 
 
+@pytest.mark.fast
 def test_variables_have_the_functions_that_flux_documents():
     text = "${A} $A $${A} ${B} ${B:=${A}} ${A:1:2} ${A/./-} ${A//./-} ${SEALED}"
     expected = "a.b.c $A ${A}  a.b.c .b a-b.c a-b-c ${SEALED}"
     assert Substitution({"A": "a.b.c", "SEALED": None}, is_complete=True).in_text(text) == expected
 
 
+@pytest.mark.fast
 def test_variables_are_trimmed_measured_and_replaced_at_their_ends():
     text = r"${A#*.} ${A##*.} ${A%.*} ${A%%.*} ${#A} ${A^} ${A/#a/x} ${A/%c/x} ${A//./\/} ${B:?x} ${A:+x}"
     expected = "b.c c a.b a 5 A.b.c x.b.c a.b.x a/b/c x a.b.c"
     assert Substitution({"A": "a.b.c"}, is_complete=True).in_text(text) == expected
 
 
+@pytest.mark.fast
 def test_flux_can_substitute_without_variables_and_skips_ignored_objects():
     write("app/web.yaml", workload(replicas="${PODS:=2}"))
     write("app/.sourceignore", "web.yaml\n")
@@ -269,6 +275,7 @@ def test_each_release_of_a_chart_has_its_name_and_its_values_beside_what_nothing
     assert "very-private" not in sources.output.secrets.in_text("it is very-private")
 
 
+@pytest.mark.fast
 def test_a_long_name_of_a_release_is_shortened_as_in_the_manual_of_flux():
     long = release("with-a-nice-object-name", targetNamespace="a-very-lengthy-target-namespace")
     assert flux.release_name(long) == "a-very-lengthy-target-namespace-with-a-n-97af5d7f41f3"
@@ -302,6 +309,7 @@ def test_one_command_fetches_the_charts_to_where_the_next_run_finds_them(tmp_pat
     assert deployed("apps")[0] == {"default/docs": 2, "default/web": 2, "shop/till": 5}
 
 
+@pytest.mark.fast
 def test_what_is_in_a_registry_or_in_another_repository_is_named_with_its_command():
     write("app/web.yaml", workload())
     spec = {"url": "oci://user:hunter22@registry.example.test/charts/shop", "ref": {"tag": "1.2.3"}}
@@ -314,6 +322,7 @@ def test_what_is_in_a_registry_or_in_another_repository_is_named_with_its_comman
     assert deployed(excluded=["HelmRelease"])[0] == {"shop/web": 1, "shop/foreign": 1}
 
 
+@pytest.mark.fast
 def test_a_word_that_looks_like_a_password_elsewhere_does_not_spoil_the_command():
     write("app.yaml", application("web", "", repoURL="registry.example.test/vaultmaker", chart="shop"))
     write("settings.yaml", thing("v1", "ConfigMap", data={"password": "vaultmaker"}))
@@ -321,6 +330,7 @@ def test_a_word_that_looks_like_a_password_elsewhere_does_not_spoil_the_command(
     assert "oci://registry.example.test/vaultmaker/shop" in sources.output.secrets.in_text(sources.unread[0].command)
 
 
+@pytest.mark.fast
 def test_a_mirror_is_known_by_its_paths():
     write("app/web.yaml", workload())
     write("app.yaml", application("web", "app", repoURL="http://gitea.gitea:3000/ops/all", targetRevision="v2"))
@@ -363,6 +373,7 @@ def test_a_chart_of_too_many_applications_is_refused_with_their_names(monkeypatc
     assert "name one of api, till, web" in refusal(".", apps=["wep"])
 
 
+@pytest.mark.fast
 def test_the_applications_for_several_environments_and_clusters_are_listed():
     write("web/web.yaml", workload())
     write("runner/runner.yaml", workload("runner"))
@@ -382,6 +393,7 @@ def test_the_applications_for_several_environments_and_clusters_are_listed():
     assert deployed(apps=["web-staging"])[0] == {"staging/web": 1}
 
 
+@pytest.mark.fast
 def test_a_workload_that_two_applications_define_differently_is_not_dropped_in_silence():
     write("one/web.yaml", workload())
     write("other/web.yaml", workload(replicas=2))
@@ -415,6 +427,7 @@ def test_the_generators_of_a_set_combine(is_go):
     assert list(sources.declared) == ["Application default/a-a", "Application default/b"]
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("declaration", "reason"),
     [
@@ -477,6 +490,7 @@ def test_a_chart_without_its_workloads_is_unread_unless_its_declaration_switches
     assert deployed()[0] == {"default/docs": 1}
 
 
+@pytest.mark.fast
 def test_each_production_is_listed_however_it_is_deployed():
     places = {"prod-eu": 2, "prod-uk": 2, "prod-us": 1, "staging": 1}
     for name, replicas in places.items():

@@ -73,6 +73,7 @@ def test_a_rollout_that_does_not_end_is_a_finding_with_its_event(tmp_path):
     assert verdict_of(tmp_path / survival.flaws[0].incidents[0].scenario).outcome == "violated"
 
 
+@pytest.mark.fast
 def test_a_rollout_finds_no_room_on_the_nodes_that_were_described(tmp_path):
     nodes = [node(name, "a", status={"allocatable": {"cpu": "9"}}) for name in ("one", "two")]
     web = deployment(container=CAREFUL | {"resources": {"requests": {"cpu": "8"}}})
@@ -112,6 +113,7 @@ def test_a_budget_over_a_jobs_pod_blocks_the_drain_wherever_that_pod_lies(jobs_n
     assert verdict_of(tmp_path / "drain-web.yaml").outcome == "violated"
 
 
+@pytest.mark.fast
 def test_a_hang_is_blamed_on_what_lets_it_last(tmp_path):
     late = {"livenessProbe": {"httpGet": {"port": 80}, "initialDelaySeconds": 40, "periodSeconds": 4}}
     store = deployment(replicas=1, container=CAREFUL | late | {"image": "example/mysql"})
@@ -133,6 +135,7 @@ def test_a_hang_is_blamed_on_what_lets_it_last(tmp_path):
     assert survival.left_down == ("web.unwatched", "web.store")
 
 
+@pytest.mark.fast
 def test_clients_on_the_nodes_suffer_a_local_traffic_policy(tmp_path):
     agents = deployment(kind="DaemonSet", container=CAREFUL)
     del agents["spec"]["replicas"]
@@ -141,6 +144,7 @@ def test_clients_on_the_nodes_suffer_a_local_traffic_policy(tmp_path):
     assert survival.table["rollout"]["web"].harm.share == 1.0
 
 
+@pytest.mark.fast
 def test_a_stated_start_holds_with_a_probe_too_and_is_no_assumption(tmp_path):
     pair = (deployment(replicas=1, container=CAREFUL, strategy={"type": "Recreate"}), service())
     app = application(*inside("slow", *pair), *inside("usual", *pair))
@@ -234,6 +238,7 @@ def test_no_class_of_an_outcome_depends_on_the_seed(tmp_path):
     assert set(first.values()) == {"unharmed", "degraded", "down"}
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("replicas", "fault", "is_assumed"), [(1, "drain", True), (2, "drain", False), (1, "rollout", False)]
 )
@@ -243,6 +248,7 @@ def test_an_unharmed_cell_assumes_the_start_only_if_the_new_pod_raced_the_old_on
     assert ("start-time" in assumed_by_harm(setup, fault, *app.services, Harm())) is is_assumed
 
 
+@pytest.mark.fast
 def test_a_hang_is_awaited_until_a_probe_with_a_long_timeout_has_given_up(tmp_path):
     live = {"livenessProbe": {"httpGet": {"port": 80}, "periodSeconds": 5, "timeoutSeconds": 5, "failureThreshold": 8}}
     store = deployment(
@@ -268,6 +274,7 @@ def test_a_grace_period_that_outlasts_the_run_is_named(tmp_path):
     assert [each.field for each in survival.flaws] == ["spec.template.spec.terminationGracePeriodSeconds"]
 
 
+@pytest.mark.fast(fault="kill", seed=0)
 @pytest.mark.parametrize(
     ("fault", "objects", "text"),
     [

@@ -45,6 +45,7 @@ def test_a_chart_gets_the_version_and_the_apis_that_its_refusal_names():
     assert read("shop", capabilities=Capabilities("1.29.0", ["example.test/v1"]))[0]
 
 
+@pytest.mark.fast
 def test_a_version_in_the_settings_is_no_number():
     assert settings.read("survive: 1\nkubeVersion: 1.30\n", Path("survive.yaml")).given["kubeVersion"] == "1.30"
 
@@ -66,6 +67,7 @@ def test_a_file_that_has_the_missing_value_is_suggested_and_that_of_production_f
     assert command_for("my shop").endswith("--values values-prod.yaml --set auth.key=stand-in")
 
 
+@pytest.mark.fast
 def test_the_search_is_bounded_and_suggests_nothing_that_did_not_render(monkeypatch):
     tries = []
 

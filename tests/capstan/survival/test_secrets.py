@@ -271,7 +271,6 @@ def test_references_and_stand_ins_are_no_secrets():
     assert OutputFilter().file("a.yaml", text) == text
 
 
-@pytest.mark.slow
 def test_a_whole_answer_and_the_report_of_its_scenario(capsys):
     write("app.yaml", APP + SECRET + "stringData: {a: canary-1}\n")
     write("survive.yaml", "survive: 1\nservices:\n  web: {request: {path: '/?token=canary-2'}}\n")

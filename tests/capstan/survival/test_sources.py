@@ -162,6 +162,7 @@ def test_every_file_is_accounted_for():
     ]
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("path", ["app.yaml", "."])
 def test_objects_of_any_kind_are_returned_with_a_namespace_if_they_can_have_one(path):
     definition = {"group": "example.test", "scope": "Cluster", "names": {"kind": "Tenant"}}
@@ -207,6 +208,7 @@ NEIGHBOURS = {
 }
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("name", NEIGHBOURS)
 def test_other_yaml_in_a_folder_is_left_out_with_its_reason(name):
     text, reason = NEIGHBOURS[name]
@@ -217,6 +219,7 @@ def test_other_yaml_in_a_folder_is_left_out_with_its_reason(name):
     assert reason in left_out[f"{name}.yaml"]
 
 
+@pytest.mark.fast
 def test_broken_manifests_among_those_taken_are_refused_all_at_once_and_others_are_left_out():
     write("k8s/app.yaml", deployment())
     write("old/syntax.yaml", OTHER + "  : [")
@@ -231,11 +234,13 @@ def test_broken_manifests_among_those_taken_are_refused_all_at_once_and_others_a
     assert files == ["latin.yaml", "syntax.yaml", "two.yaml", "two.yaml", "version.yaml", "absent.yaml"]
 
 
+@pytest.mark.fast
 def test_a_folder_with_only_a_compose_file_gets_the_advice_to_convert_it():
     write("shop/compose.yaml", NEIGHBOURS["compose"][0])
     assert "shop/compose.yaml. To try one, convert it with `kompose convert`" in refusal("shop")
 
 
+@pytest.mark.fast
 def test_what_cannot_be_read_is_refused_with_the_way_on(commands):
     write("compose.yaml", NEIGHBOURS["compose"][0])
     write("app.yaml", deployment())
@@ -248,6 +253,7 @@ def test_what_cannot_be_read_is_refused_with_the_way_on(commands):
     assert commands == []
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     "fields",
     [
@@ -269,6 +275,7 @@ def test_a_kustomization_that_needs_the_network_is_not_rendered(fields, commands
     assert commands == []
 
 
+@pytest.mark.fast
 def test_a_named_kustomization_may_have_a_remote_base_but_no_chart(commands):
     write("remote/kustomization.yaml", {"resources": ["https://example.test/app.yaml"]})
     write("inflating/kustomization.yaml", {"helmCharts": [{"name": "redis"}]})
@@ -276,6 +283,7 @@ def test_a_named_kustomization_may_have_a_remote_base_but_no_chart(commands):
     assert list(read("remote")[0]) == ["Deployment/rendered"]
 
 
+@pytest.mark.fast
 def test_helm_is_kept_from_downloading_a_schema(commands):
     write("shop/Chart.yaml", "name: shop")
     write("shop/values.schema.json", '{"$schema": "http://json-schema.org/schema#"}')
@@ -325,6 +333,7 @@ def test_a_base_is_taken_if_its_overlays_do_not_render():
     assert (list(objects), left_out["prod"]) == (["Deployment/web"], "it does not render")
 
 
+@pytest.mark.fast
 def test_plain_variants_are_listed_by_folder_and_by_file():
     write("k8s/prod/app.yaml", deployment(replicas=3), service())
     write("k8s/dev/mock/app.yaml", deployment("mock"))
@@ -341,6 +350,7 @@ def test_plain_variants_are_listed_by_folder_and_by_file():
     }
 
 
+@pytest.mark.fast
 def test_copies_count_once_and_named_objects_that_differ_are_both_returned():
     write("a/app.yaml", deployment(), thing("v1", "Namespace"))
     write("b/app.yaml", deployment(), deployment("b"), thing("v1", "Namespace", metadata={"labels": {"a": "b"}}))
@@ -358,6 +368,7 @@ def test_examples_are_taken_only_if_there_is_nothing_else():
     assert list(read(".")[0]) == ["Deployment/web"]
 
 
+@pytest.mark.fast
 def test_a_folder_named_docs_is_a_service_unless_it_has_pages():
     write("web/app.yaml", deployment())
     write("docs/app.yaml", deployment("docs"))
@@ -396,6 +407,7 @@ def test_a_chart_without_its_dependencies_is_refused_and_no_test_is_tried_in_its
     assert "run `helm dependency build shop`" in refusal(path)
 
 
+@pytest.mark.fast
 def test_a_collection_of_charts_is_listed_before_any_is_rendered(commands):
     for number in range(MOST_RENDERED + 1):
         write(f"charts/c{number}/Chart.yaml", "name: shop")
@@ -416,6 +428,7 @@ def test_a_chart_sees_the_kinds_and_the_release_that_are_served():
     )
 
 
+@pytest.mark.fast
 def test_helm_gets_every_api_of_discovery(commands):
     write("shop/Chart.yaml", "name: shop")
     read("shop")
@@ -447,6 +460,7 @@ def exported(obj, owner=None, namespace="shop", **fields):
     return {**obj, "metadata": metadata, "status": {}, **fields}
 
 
+@pytest.mark.fast
 def test_an_export_loses_what_the_server_has_set():
     def in_shop(obj, **metadata):
         return {**obj, "metadata": {**obj["metadata"], "namespace": "shop", **metadata}}
@@ -475,6 +489,7 @@ def test_an_export_loses_what_the_server_has_set():
     ]
 
 
+@pytest.mark.fast
 def test_an_export_loses_what_the_cluster_has_made():
     replica_set, cron_job = thing("apps/v1", "ReplicaSet"), thing("batch/v1", "CronJob")
     operated = thing("example.test/v1", "Database", "main")
@@ -511,6 +526,7 @@ def test_an_export_of_one_of_kubernetes_own_namespaces_is_taken():
     assert list(read("dns.yaml")[0]) == ["Deployment/dns"]
 
 
+@pytest.mark.fast
 def test_a_running_cluster_is_read_like_an_export(monkeypatch):
     quota = thing("v1", "ResourceQuota", metadata={"namespace": "shop", "annotations": {"team": "a"}})
     operated = exported(thing("v1", "Pod"), thing("example.test/v1", "Database", "main"))

@@ -112,7 +112,6 @@ def test_an_operators_pods_are_counted_and_what_decides_nothing_is_not_missed(su
     assert describe(survive(files)).startswith("SURVIVES  Tried 1 of 2 workloads. ")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fail_on", ["", "down"])
 def test_every_format_has_the_count_and_the_part(survive, fail_on):
     answer = survive(FOREIGN, fail_on=fail_on)
@@ -132,7 +131,6 @@ def test_an_outage_that_was_seen_still_gives_1(survive):
     assert survive(BROKEN, web=web, within=1).status == 1
 
 
-@pytest.mark.slow
 def test_the_settings_exclude_or_accept_a_part(survive):
     accepting = "survive: 1\naccepted: [{finding: unread/api, reason: Another team has it.}]"
     answer = survive(BROKEN | {"survive.yaml": accepting})
@@ -161,14 +159,12 @@ def test_a_service_whose_pods_were_not_read_is_no_flaw(survive):
     assert survive(FOREIGN | {"web/api.yaml": yaml.safe_dump(service("api"))}).findings == ()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("rest", [deployment("worker"), service("api")])
 def test_if_nothing_can_be_asked_the_error_names_the_unread_part(survive, rest):
     with pytest.raises(UsageError, match=r"^DeploymentConfig/default/api in repo/api/api.yaml:\d+: nothing here"):
         survive(FOREIGN, web=yaml.safe_dump(rest))
 
 
-@pytest.mark.slow
 def test_an_option_that_misses_a_service_is_refused_with_the_unread_part(survive):
     with pytest.raises(UsageError, match=r"(?s)DeploymentConfig/default/api.*there is no Service api"):
         survive(FOREIGN, entrances=["api"])
@@ -195,7 +191,6 @@ def test_an_answer_with_unknown_cells_does_not_say_that_nothing_happened(other, 
             assert claim not in text
 
 
-@pytest.mark.slow
 def test_the_first_lines_claim_nothing_of_an_unread_declaration_or_another_production(survive):
     def release(replicas):
         return custom("helm.toolkit.fluxcd.io/v2", "HelmRelease", values={"replicas": replicas})
@@ -212,7 +207,6 @@ def test_the_first_lines_claim_nothing_of_an_unread_declaration_or_another_produ
         survive(regions)
 
 
-@pytest.mark.slow
 def test_the_first_lines_name_undeclared_workloads_unless_an_unread_part_may_deploy_them(survive):
     files = {"clusters/a/web.yaml": yaml.safe_dump(sync("web", "./web")), **alone(API)}
     assert "The workloads in repo/api/api.yaml were left out" in report_of(survive(files)).verdict

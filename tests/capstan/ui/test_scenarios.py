@@ -136,7 +136,6 @@ def test_masters_have_one_role_each_for_the_whole_file_or_their_names(second, ro
     assert [target for target in targets if "one of followers" not in target] == saved
 
 
-@pytest.mark.slow
 def test_the_shipped_scenarios_are_listed_in_groups_of_a_readable_size():
     sizes = Counter(scenario["group"] for scenario in catalogue())
     assert sizes["Applications and their traffic"]
@@ -192,7 +191,6 @@ def test_a_run_is_shown_as_a_cluster_is(first):
     assert during["headline"]["leader"] in majority["members"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("at", "kept"), [(0.5, []), (1.08, ["isolate"]), (3.0, ["isolate"]), (5.05, ["isolate", "pause"])]
 )

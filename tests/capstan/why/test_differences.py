@@ -61,6 +61,7 @@ def cluster():
         yield cluster
 
 
+@pytest.mark.fast
 def test_an_ingress_leads_to_its_service_and_port(cluster):
     port = cluster.get("service", "web")["spec"]["ports"][0]["port"]
     cluster.apply([ingress("good", "web", port), ingress("typo", "wbe", port), ingress("port", "web", 1)])
@@ -73,6 +74,7 @@ def test_an_ingress_leads_to_its_service_and_port(cluster):
     ]
 
 
+@pytest.mark.fast
 def test_a_custom_kind_is_explained_by_its_conditions_and_by_what_it_owns(cluster):
     unready = {"conditions": [{"type": "Ready", "status": "False", "reason": "NoLicence"}]}
     cluster.apply([widget("sad", **unready), widget("owner", **unready), widget("odd", conditions=[7, {"type": []}])])
@@ -89,6 +91,7 @@ def test_a_custom_kind_is_explained_by_its_conditions_and_by_what_it_owns(cluste
     assert cluster.why("widget/odd").differences == ()
 
 
+@pytest.mark.fast
 def test_a_deleted_config_map_is_the_root_and_an_earlier_moment_is_still_as_wanted(cluster):
     settings = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "settings"}}
     reader = needing("reader", envFrom=[{"configMapRef": {"name": "settings"}}])
@@ -102,6 +105,7 @@ def test_a_deleted_config_map_is_the_root_and_an_earlier_moment_is_still_as_want
     assert before.headline.startswith("All is as wanted: Deployment reader has 1 of 1 pod ready. The latest change")
 
 
+@pytest.mark.fast
 def test_the_api_is_behind_a_node_that_no_manager_misses():
     with capstan.Cluster.simulated(masters=1, workers=2) as cluster:
         cluster.apply(workload("Deployment", "web", replicas=2))
@@ -137,6 +141,7 @@ def run():
     return simulate(files.parse(json.dumps(document), "why.yaml"), 0)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("subject", "seconds", "root", "field"),
     [
@@ -151,6 +156,7 @@ def test_a_run_has_its_roots_without_the_kinds_that_it_does_not_record(run, subj
     assert (answer.roots[0].subject, answer.roots[0].field.endswith(field)) == (root, True), answer
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("subject", ["deployment/secretless", "service/typo"])
 def test_without_the_objects_a_creation_is_still_not_the_reason(run, subject):
     evidence = replace(evidence_of_run(run), objects=None)
@@ -158,11 +164,13 @@ def test_without_the_objects_a_creation_is_still_not_the_reason(run, subject):
     assert (len(answer.differences), answer.roots, "you created" in answer.headline) == (1, (), False), answer
 
 
+@pytest.mark.fast
 def test_a_kind_that_no_controller_has_touched_is_not_called_as_wanted(cluster):
     cluster.apply({key: value for key, value in widget("idle").items() if key != "status"})
     assert cluster.why("widget/idle").headline.startswith("No controller has written a status for Widget idle")
 
 
+@pytest.mark.fast
 def test_a_binding_leads_to_an_account_that_does_not_exist(cluster):
     group = "rbac.authorization.k8s.io"
     binding = {"apiVersion": f"{group}/v1", "kind": "RoleBinding", "metadata": {"name": "read"}}
@@ -201,6 +209,7 @@ def test_a_paused_leader_is_not_said_to_lead_where_a_second_fault_prevents_its_s
     assert {root.text for root in answer.roots} == {f"{follower} was killed", f"{leader} was paused"}
 
 
+@pytest.mark.fast
 def test_a_failed_request_leads_to_the_mistake_in_its_service():
     web = service("web")
     web["spec"]["ports"][0]["targetPort"] = 8080
@@ -218,6 +227,7 @@ def test_a_failed_request_leads_to_the_mistake_in_its_service():
     assert "you created" not in explainer.explain("op/0").headline
 
 
+@pytest.mark.fast
 def test_a_pod_that_keeps_a_mistake_after_its_repair_is_named(cluster):
     def database(port):
         spec = pod("x")["spec"]
@@ -268,6 +278,7 @@ def test_a_scaling_that_an_autoscaler_has_undone_is_the_latest_change(cluster):
     assert "autoscaled capped from 3 to 1" in cluster.why("deployment/capped").headline
 
 
+@pytest.mark.fast
 def test_a_fault_of_all_apiservers_is_in_force():
     with capstan.Cluster.simulated(masters=1, workers=1) as cluster:
         cluster.apply(workload("Deployment", "web", replicas=1))
@@ -276,6 +287,7 @@ def test_a_fault_of_all_apiservers_is_in_force():
         assert len(cluster.why("deployment/web").in_force) == 1
 
 
+@pytest.mark.fast
 def test_the_output_of_a_probe_stays_out_of_the_answer(cluster):
     probe = {"exec": {"command": ["sh", "-c", "echo $DB_PASSWORD; exit 3"]}}
     cluster.apply(needing("talkative", env=[{"name": "DB_PASSWORD", "value": "canary"}], readinessProbe=probe))

@@ -97,6 +97,8 @@ def actions(answer):
     return [step.facts["action"] for step in answer.steps if step.rule == "fault"]
 
 
+@pytest.mark.fast(wait=["holds the rollout", "finds no node"])
+@pytest.mark.fast(subject=["big", "held", "master-1"])
 @pytest.mark.parametrize(
     ("story", "subject", "headline", "wait", "faults"),
     [
@@ -123,11 +125,13 @@ def test_what_has_not_happened_names_the_wait_and_only_the_faults_in_the_way(sto
     assert actions(fitting[0]) == faults
 
 
+@pytest.mark.fast
 def test_a_pod_that_fails_by_itself_is_not_blamed_on_its_creation():
     (answer,) = answers("lost node", "once")
     assert answer.headline == 'once has failed because the container "main" of once exited with code 1.'
 
 
+@pytest.mark.fast
 def test_a_write_that_hangs_is_followed_to_both_lost_members():
     explainer, evidence, _ = played("no quorum")
     hung = [number for number, operation in enumerate(evidence.operations) if operation.outcome != "ok"]
@@ -136,6 +140,7 @@ def test_a_write_that_hangs_is_followed_to_both_lost_members():
         assert actions(explainer.explain(f"op/{number}")) == ["kill", "pause"]
 
 
+@pytest.mark.fast(story=["lost node", "no manager", "no scheduler", "no workers"])
 @pytest.mark.parametrize("story", STORIES)
 def test_every_subject_has_an_answer_at_every_time(story):
     explainer, evidence, at = played(story)
@@ -148,6 +153,7 @@ def test_every_subject_has_an_answer_at_every_time(story):
             assert times == sorted(times)
 
 
+@pytest.mark.fast
 def test_the_writes_of_a_manager_that_died_before_their_answers_still_lead_to_the_fault():
     _, evidence, at = played("lost node")
     notes = [note for note in evidence.notes if note[4] != "decision" or not note[5]["revision"]]

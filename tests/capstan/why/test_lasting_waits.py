@@ -35,6 +35,7 @@ def test_a_proxy_waits_only_while_it_reaches_no_apiserver():
         assert roots(cluster.why("proxy-0")) == {id for kill in kills for id in kill.ids}
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("fault", ["kill", "pause"])
 def test_a_standby_takes_the_lease_when_it_was_said_to_run_out(fault):
     with capstan.Cluster.simulated(profile="kubernetes", masters=2) as cluster:

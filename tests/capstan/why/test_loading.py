@@ -34,7 +34,6 @@ def notes(evidence, event):
     return [note[5] for note in evidence.notes if note[4] == event]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("obj", "dies", "writer"), [(NODE, True, ""), (NODE, False, "me"), (CONFIG_MAP, False, "me")])
 def test_a_write_that_commits_without_an_answer_is_one_change_with_its_revision(obj, dies, writer):
     stored = {}

@@ -114,6 +114,7 @@ def failures(run, explainer, error):
     return [explainer.explain(f"op/{number}") for number in numbers]
 
 
+@pytest.mark.fast
 def test_a_stale_read_names_its_value_the_missed_write_and_the_cut():
     run, explainer = played(STALE)
     stale = [staleness for staleness in measure_staleness(run.operations) if staleness.seconds > 0.3]
@@ -125,6 +126,7 @@ def test_a_stale_read_names_its_value_the_missed_write_and_the_cut():
         assert actions(run, answer) == ["isolate"]
 
 
+@pytest.mark.fast
 def test_a_read_on_the_other_side_of_the_cut_is_not_blamed_on_it():
     run, explainer = played(STALE)
     for number, operation in enumerate(run.operations):
@@ -132,6 +134,7 @@ def test_a_read_on_the_other_side_of_the_cut_is_not_blamed_on_it():
             assert "isolate" not in actions(run, explainer.explain(f"op/{number}"))
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(("text", "action"), [(CONFLICTS, "partition"), (LYING_DISKS, "loseUnsynced")])
 def test_the_writes_that_the_check_counts_as_lost_lead_to_the_fault(text, action):
     run, explainer = played(text)
@@ -142,6 +145,7 @@ def test_the_writes_that_the_check_counts_as_lost_lead_to_the_fault(text, action
     assert "killed" not in lost[0].headline
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("text", "words"), [(STALE, "and missed the write"), (CONFLICTS, "was lost"), (LYING_DISKS, "was lost")]
 )
@@ -152,6 +156,7 @@ def test_a_violated_check_shows_such_an_operation_and_a_bare_why_lists_one(text,
     assert any(words in row.headline for row in suggestions(evidence_of_run(run)))
 
 
+@pytest.mark.fast
 def test_a_refusal_of_a_full_store_names_the_quota_and_no_fault():
     run, explainer = played(QUOTA)
     for answer in [*failures(run, explainer, "NoSpace"), explainer.explain("leader:store")]:
@@ -159,6 +164,7 @@ def test_a_refusal_of_a_full_store_names_the_quota_and_no_fault():
         assert not answer.faults
 
 
+@pytest.mark.fast
 def test_the_alarm_stops_the_leaders_and_the_nodes_until_it_is_cleared():
     run, explainer = played(ALARM)
     alarm = run.strikes[1]
@@ -169,6 +175,7 @@ def test_the_alarm_stops_the_leaders_and_the_nodes_until_it_is_cleared():
     assert {tuple(actions(run, answer)) for answer in failures(run, explainer, "NoSpace")} == {("alarm",)}
 
 
+@pytest.mark.fast
 def test_the_apiservers_show_a_full_store_whose_members_note_nothing():
     run, _ = played(ALARM)
     evidence = evidence_of_run(run)
@@ -193,5 +200,6 @@ def test_a_host_is_down_because_of_each_fault_that_still_holds_it():
     assert found == [["kill"], ["kill", "poweroff"], ["poweroff"]]
 
 
+@pytest.mark.fast
 def test_a_restarted_host_is_not_said_to_be_killed():
     assert played(HELD)[1].explain("kubelet-0").headline.endswith("because kubelet-0 was restarted.")

@@ -189,12 +189,14 @@ OF_MACHINES = {
 }
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("rule", OF_MACHINES)
 def test_the_sentences_of_a_machine_that_fails(rule):
     facts = {"message": "container runtime is down", "priority": 0, "grace": 4.0, "host": "store-0", "alone": True}
     assert sentence(Decision("Pod/default/web", rule, facts)) == OF_MACHINES[rule]
 
 
+@pytest.mark.fast
 def test_every_rule_has_its_sentence(decisions):
     assert {*SAID, *OUTSIDE_THE_RUN, *UNDER_PRESSURE, *SHORT_OF_CPU, *OF_MACHINES} == pod_words.SENTENCES.keys()
     for rule, pattern in SAID.items():
@@ -210,24 +212,28 @@ def test_a_pod_waits_for_its_address_and_its_image(rule):
     assert (wait.rule, wait.waits, sentence(wait)) == (rule, True, said)
 
 
+@pytest.mark.fast
 def test_a_shortage_of_cpu_is_recorded_once_and_ends():
     shortage, busy = Shortage("Pod/default/web", "main"), Cgroup(limit=0.2, queue=[Job(1, 0)], throttled=0.5)
     found = [shortage.observe(group, now, (), ()) for group, now in ((busy, 0.5), (busy, 0.6), (Cgroup(), 2))]
     assert [(each.rule, sentence(each)) for each in found if each] == list(SHORT_OF_CPU.items())
 
 
+@pytest.mark.fast
 def test_a_wait_is_recorded_once_however_often_it_is_tried(decisions):
     for name in ("gated", "unclaimed", "homeless", "secretless", "mapless", "killed", "crasher", "slow", "misprobed"):
         waits = [sentence(each) for each in decisions if each.waits and each.subject == f"Pod/default/{name}"]
         assert len(waits) == len(set(waits)) > 0, waits
 
 
+@pytest.mark.fast
 def test_a_wait_for_a_probe_says_how_the_probe_fails(decisions):
     before, after = (each for each in decisions if each.waits and each.subject == "Pod/default/misprobed")
     assert "fails" not in sentence(before)
     assert fnmatch.fnmatch(sentence(after), "* readiness probe of misprobed fails: *:81: connect: connection refused")
 
 
+@pytest.mark.fast
 def test_each_link_to_an_earlier_decision_finds_it(decisions):
     for number, decision in enumerate(decisions):
         assert decision.because, decision
@@ -236,6 +242,7 @@ def test_each_link_to_an_earlier_decision_finds_it(decisions):
             assert any(link.facts.items() <= each.facts.items() for each in alike), decision
 
 
+@pytest.mark.fast
 def test_each_change_by_a_kubelet_or_the_scheduler_has_its_decision(run, decisions):
     end = run.meta.phases["timeline"][1]  # the answers to the run's last writes are still under way
     changes = [note[5] for note in evidence_of_run(run).notes if note[4] == CHANGE and note[0] < end]
@@ -245,6 +252,7 @@ def test_each_change_by_a_kubelet_or_the_scheduler_has_its_decision(run, decisio
     assert written == {(each.subject, each.revision) for each in decisions if 0 < each.revision <= last}
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("subject", "faults", "said"),
     [

@@ -25,6 +25,7 @@ def test_a_wrong_selector_does_not_hide_that_its_workload_has_no_ready_pod():
         assert roots(cluster.why("service/web")) == {"spec.selector", f"{CONTAINER}.readinessProbe"}
 
 
+@pytest.mark.fast
 def test_an_autoscaler_that_shrinks_late_names_its_window():
     def queue(length):
         metrics = manifest("v1", "ConfigMap", "metrics", data={"queue": length})
@@ -56,6 +57,7 @@ def test_a_pressure_that_outlasts_its_fault_says_so():
     assert answer.headline.endswith("That fault ended 2 s ago.")
 
 
+@pytest.mark.fast
 def test_a_webhook_that_cannot_be_called_is_the_root():
     rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}
     hook = {"name": "policy.example.com", "admissionReviewVersions": ["v1"], "sideEffects": "None", "rules": [rule]}
@@ -70,6 +72,7 @@ def test_a_webhook_that_cannot_be_called_is_the_root():
     assert [(each.roots[0].field, each.verdict) for each in answer.replays] == [("webhooks[0]", "confirmed")]
 
 
+@pytest.mark.fast
 def test_a_released_volume_names_the_deletion_of_its_former_claim():
     common = {"storageClassName": "", "accessModes": ["ReadWriteOnce"]}
     volume = manifest("v1", "PersistentVolume", "disk", spec={**common, "capacity": {"storage": "1Gi"}})
@@ -127,6 +130,7 @@ def rules(answer):
     return {step.rule for step in answer.steps}
 
 
+@pytest.mark.fast
 def test_a_quota_that_was_raised_is_no_root_while_the_controller_backs_off():
     with small() as cluster:
         cluster.apply(manifest("v1", "ResourceQuota", "pods", spec={"hard": {"pods": "1"}}))

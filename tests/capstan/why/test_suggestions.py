@@ -1,7 +1,5 @@
 """The questions that `why` lists when it is given no subject."""
 
-import pytest
-
 from capstan.checkers.registry import CHECKS
 from capstan.execution.runner import simulate
 from capstan.scenario.reader import read
@@ -21,7 +19,6 @@ checks: [faults-hit]
 """
 
 
-@pytest.mark.slow
 def test_a_pod_is_listed_for_the_fault_that_restarted_it_and_for_no_other(tmp_path):
     run = simulate(read(SCENARIO, "restart.yaml", tmp_path, CHECKS), 0)
     (listed,) = suggestions(evidence_of_run(run))

@@ -64,6 +64,7 @@ def test_a_replay_says_what_happens_without_the_root_and_leaves_the_cluster_as_i
     assert answer.data().keys() - plain.data().keys() == {"replays", "untried"}
 
 
+@pytest.mark.fast
 def test_a_false_root_is_withdrawn_and_the_true_one_is_found(blames):
     with small() as cluster:
         running(cluster, web(3))
@@ -76,6 +77,7 @@ def test_a_false_root_is_withdrawn_and_the_true_one_is_found(blames):
     assert answer.headline.endswith("because worker-1 lost power.")
 
 
+@pytest.mark.fast
 def test_of_two_causes_that_are_each_enough_both_are_roots():
     with small() as cluster:
         cluster.kill("proxy-0")
@@ -86,6 +88,7 @@ def test_of_two_causes_that_are_each_enough_both_are_roots():
     assert {root.fault for root in answer.roots} == {fault.ids[0] for fault in faults}
 
 
+@pytest.mark.fast
 def test_of_two_causes_that_are_needed_together_each_is_confirmed():
     with small(zones=["a", "b", "c"]) as cluster:
         spread = [{"maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule", **OWN_PODS}]

@@ -88,6 +88,7 @@ def test_each_interval_has_the_share_of_the_requests_that_were_sent(timeline, op
     assert recorded == {each.error for each in run.intervals}
 
 
+@pytest.mark.fast
 def test_neither_time_nor_the_pods_of_another_service_cost_a_client_anything(monkeypatch):
     update, updates = ComputedDataPath._update, []
     monkeypatch.setattr(ComputedDataPath, "_update", lambda *args: updates.append(update(*args)))
@@ -95,6 +96,7 @@ def test_neither_time_nor_the_pods_of_another_service_cost_a_client_anything(mon
     assert (len(updates), len(run.intervals), run.operations) == (1, 1, ())
 
 
+@pytest.mark.fast
 def test_a_wait_for_answers_outlasts_a_ready_pod_that_does_not_listen_yet():
     lag = "{delay: 900ms, to: 'kind:proxy'}"
     timeline = f"{lag}, delete: 'one of pods:app=web', wait: 100ms, await: operations of front answering >= 1"
@@ -103,11 +105,13 @@ def test_a_wait_for_answers_outlasts_a_ready_pod_that_does_not_listen_yet():
     assert waited.time == pytest.approx(max(each.until for each in run.intervals if each.failure), abs=0.001)
 
 
+@pytest.mark.fast
 def test_what_depends_on_chance_is_refused():
     run = play("{loss: 50%, to: worker-1}", clients("front", "service: web, computed: true", more="at: worker-0"))
     assert "cannot be computed under the fault loss" in run.meta.problem
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("options", "check", "said"),
     [

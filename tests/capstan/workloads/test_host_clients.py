@@ -53,6 +53,7 @@ def test_correct_hosts_hold(type):
 
 
 @pytest.mark.slow
+@pytest.mark.fast(type="register")
 @pytest.mark.parametrize("type", TYPES)
 def test_a_host_that_forgets_is_violated(type):
     content = scenario(type, RESTART, fields="rate: 20", mistake="forgets")
@@ -208,7 +209,6 @@ def judge(run):
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("generator", "said"), [("ids", str(list(range(1, 11)))), ("spaced", "'two words' cannot be a kind of message")]
 )

@@ -122,6 +122,7 @@ def test_a_server_on_a_machine_that_is_off_does_not_answer():
     assert seen(run, run.strikes[0].since + 0.01, run.strikes[0].until).keys() == {"no answer within 1 s"}
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(("image", "options"), [("nginx", "path: /cart"), ("nginx", "text: hello"), ("python", "")])
 def test_a_guess_makes_the_verdict_unknown_until_it_is_accepted(image, options):
     run, verdict = play(workloads=clients(options), image=image + (", args: [python, serve.py]" if not options else ""))
@@ -130,6 +131,7 @@ def test_a_guess_makes_the_verdict_unknown_until_it_is_accepted(image, options):
     assert (accepted.outcome, len(accepted.caveats)) == ("holds", 1)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("workload", "words"),
     [("{type: http, options: {service: wbe}}", "no Service default/wbe; the namespace has kubernetes, web"),
@@ -141,6 +143,7 @@ def test_a_run_cannot_start_without_its_service(workload, words):
     assert (verdict.status, verdict.reason.startswith("could not start"), words in verdict.reason) == (2, True, True)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     "options",
     ["status: 299-200", "method: get", "path: cart", "path: '/a b'", 'headers: {A: "b\\r\\nC: d"}', "headers: {A: [b]}",
@@ -162,6 +165,7 @@ def test_the_lessons_of_real_processes_hold_in_the_simulator(name):
     assert verdict.outcome == "holds", verdict.reason
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("host", "path", "service"),
     [
@@ -223,6 +227,7 @@ def test_an_answer_of_a_pod_that_the_observer_sees_late_is_held_against_its_mani
     assert verdict.outcome == outcome
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     "timeline",
     [

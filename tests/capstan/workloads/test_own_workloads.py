@@ -159,6 +159,7 @@ def test_the_tables_have_the_same_types():
     assert all(type in CHECKS[name].needs.clients for type, names in USUAL_CHECKS.items() for name in names)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("type", OWN_TYPES)
 def test_a_correct_system_holds_and_every_client_reads_at_once(type, play):
     done = play(type)
@@ -169,6 +170,7 @@ def test_a_correct_system_holds_and_every_client_reads_at_once(type, play):
     assert done.meta.seconds < SECONDS + 1
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("type", OWN_TYPES)
 def test_a_system_that_forgets_is_violated(type, play):
     def forget(asked):
@@ -210,6 +212,7 @@ def test_a_replica_that_is_behind_is_asked_again_until_its_time_is_over(lag, out
     assert 0 < done.meta.seconds - SECONDS - min(lag, WITHIN) < 1.5
 
 
+@pytest.mark.fast
 def test_a_queue_gets_a_moment_to_deliver_again(play):
     done = play("queue", lambda asked: None if asked.final and asked.now < SECONDS + 1 else asked.perform())
     assert verdict(done).outcome == "holds"
@@ -220,6 +223,7 @@ def test_the_drain_of_an_endless_queue_ends(play):
     assert verdict(done).outcome == "unknown"
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("type", ["lock", "unique-ids"])
 def test_locks_and_ids_must_be_granted_after_the_last_fault(type, play):
     done = play(type, lambda asked: HANG if asked.now > 3 else asked.perform())
@@ -227,11 +231,13 @@ def test_locks_and_ids_must_be_granted_after_the_last_fault(type, play):
     assert "succeeded after 3.0 s" in never_read_back(replace(done, strikes=(strike("kill", 3, 4),)), type)
 
 
+@pytest.mark.fast
 def test_a_bank_that_cannot_be_opened_does_not_start(play):
     with pytest.raises(StatusError, match=r"s.yaml:2: c0: init: the client exited with status 7"):
         play("bank", lambda asked: DIE)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("type", "f", "asked", "values"),
     [
@@ -254,6 +260,7 @@ def test_a_value_of_the_wrong_shape_is_refused(type, f, asked, values):
             parse_answer(line, {"id": 1, "f": f, "value": asked}, Workload("", type))
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("fields", "said"),
     [

@@ -25,6 +25,7 @@ def outcomes(found, kind, mode=""):
 
 
 @pytest.mark.slow
+@pytest.mark.fast(type="watch", seed=0)
 @pytest.mark.costly
 @pytest.mark.parametrize(
     ("type", "options", "checks"),

@@ -43,6 +43,7 @@ def test_the_scenario_language_has_the_same_workloads_and_options() -> None:
         assert {name: field.default for name, field in form.options.items()} == WORKLOADS[type].options, type
 
 
+@pytest.mark.fast(type=["lease", "keyspace"])
 @pytest.mark.parametrize("type", CHECKS_OF)
 def test_without_faults_operations_succeed_and_checks_hold(type: str) -> None:
     run = simulated(of_type(type))

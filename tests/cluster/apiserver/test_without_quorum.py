@@ -224,6 +224,7 @@ def test_clients_and_the_service_kubernetes_leave_an_unready_apiserver_until_its
     on_masters(story)
 
 
+@pytest.mark.fast
 def test_logs_of_a_deleted_and_of_a_silent_node():
     async def story(masters):
         spec = {"nodeName": "worker-0", "containers": [{"name": "c", "image": "nginx"}]}
@@ -237,6 +238,7 @@ def test_logs_of_a_deleted_and_of_a_silent_node():
     on_masters(story)
 
 
+@pytest.mark.fast
 def test_kubectls_fallback_to_spdy_learns_that_the_kubelet_is_silent():
     async def story(masters):
         client, spec = masters.api.client, {"nodeName": "worker-0", "containers": [{"name": "c", "image": "nginx"}]}

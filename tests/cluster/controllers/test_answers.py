@@ -114,6 +114,7 @@ def test_what_a_rollout_waits_for(cluster):
     expect(cluster, "deployment/refused", "request", "create-refused", "rollout-awaits-set")
 
 
+@pytest.mark.fast
 def test_the_pods_of_a_deployment_come_and_go_by_requests(cluster):
     cluster.apply(app("Deployment", "web"))
     cluster.sleep(1)
@@ -129,6 +130,7 @@ def test_the_pods_of_a_deployment_come_and_go_by_requests(cluster):
     expect(cluster, first, "request", "dependent-collected", "dependent-collected")
 
 
+@pytest.mark.fast
 def test_a_job_backs_off_while_its_pods_fail(cluster):
     container = {"name": "c", "image": "busybox", "command": ["sh", "-c", "exit 1"]}
     cluster.apply(app("Job", "work", {"restartPolicy": "Never", "containers": [container]}))
@@ -137,6 +139,7 @@ def test_a_job_backs_off_while_its_pods_fail(cluster):
     expect(cluster, "job/work", "request", "job-backs-off")
 
 
+@pytest.mark.fast
 def test_a_pod_waits_for_a_volume_that_is_attached_to_a_lost_node(cluster):
     size = {"requests": {"storage": "1Gi"}}
     claim = {"storageClassName": "network", "accessModes": ["ReadWriteOnce"], "resources": size}

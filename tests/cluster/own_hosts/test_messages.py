@@ -126,6 +126,7 @@ def blind(run):
 """
 
 
+@pytest.mark.fast(world="sim")
 @pytest.mark.parametrize(
     ("world", "body"),
     [pytest.param("sim", {"pong": 0}, marks=pytest.mark.slow), pytest.param("proc", "absent", marks=pytest.mark.proc)],
@@ -199,7 +200,6 @@ def test_a_run_keeps_its_latest_bodies_and_gives_up_those_of_components_first(mo
     assert own == list(range(500 - len(own), 500))
 
 
-@pytest.mark.slow
 def test_a_run_without_code_of_the_user_is_replayed_for_its_bodies(tmp_path):
     text = "{capstan: 1, cluster: {only: store, masters: 3}, duration: 0.2s, settle: 0s, checks: [converged]}"
     result = capstan.run(text, world="sim")

@@ -147,7 +147,6 @@ POD = {
 }
 
 
-@pytest.mark.slow
 def test_a_write_names_its_host(tmp_path):
     cluster = {"masters": 1, "workers": 1, "objects": [POD]}
     sections = {"steadyState": ["pod web is Ready"], "checks": ["steady-state"], "duration": "0.1s"}

@@ -92,7 +92,6 @@ def hunt(capsys, file, *options):
     return status, json.loads(capsys.readouterr().out)
 
 
-@pytest.mark.slow
 def test_a_hunt_finds_a_crash_between_an_answer_and_its_sync_with_any_number_of_workers(tmp_path, capsys):
     file, answers = hunted(tmp_path, {"hosts": ["issuer"]}, syncs=False), []
     for jobs in ("1", "2"):
@@ -108,7 +107,6 @@ def test_a_hunt_finds_a_crash_between_an_answer_and_its_sync_with_any_number_of_
     assert capstan.run(finding["shrunk"]["file"]).outcome == "violated"
 
 
-@pytest.mark.slow
 def test_a_hunt_in_correct_code_says_what_it_never_reached(tmp_path, capsys):
     status, answer = hunt(capsys, hunted(tmp_path, {"hosts": ["issuer"]}), "--jobs", "1", "--seeds", "6")
     assert (status, answer["findings"]) == (0, [])
@@ -190,7 +188,6 @@ def test_drawn_plans_respect_trusted_timeouts_too(tmp_path):
     assert drawn == {"kill", "killAfter", "duplicate"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("nemesis", "most"), [({"lanes": 1}, 1), ({"lanes": 2, "themes": ["stops"]}, 2)], ids=str)
 def test_no_more_choices_are_in_force_than_there_are_lanes(tmp_path, nemesis, most):
     counts = set()

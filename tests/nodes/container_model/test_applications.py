@@ -40,6 +40,7 @@ def said(run):
     return [event for event in events if event["reason"] == "SimulatorGuess"]
 
 
+@pytest.mark.fast
 def test_what_the_simulator_follows_has_the_real_verdict():
     given, run = played("followed")
     assert answers(Grounds(run).run, FOLLOWED) == right_answers(FOLLOWED)
@@ -60,12 +61,14 @@ def test_a_guess_has_one_event_and_one_note_and_makes_the_verdict_unknown(table)
         assert f"/{name}, {event['message']}; " in note
 
 
+@pytest.mark.fast
 def test_a_container_that_has_to_end_ends_with_0():
     found = answers(played("guessed")[1], GUESSED)
     assert found["init"] == ["ok", "ok"]
     assert found["no-program"] == found["pipe"] == ["violated", "ok"]
 
 
+@pytest.mark.fast
 def test_the_verdict_names_the_image_even_if_the_event_is_lost():
     given, run = played("placeholder")
     for seen in (run, replace(run, events=tuple(e for e in run.events if e.kind != "Event"))):
@@ -74,6 +77,7 @@ def test_the_verdict_names_the_image_even_if_the_event_is_lost():
         assert "`standIns: [example.test/shop:1.4]`" in verdict.reason
 
 
+@pytest.mark.fast
 def test_stand_ins_accepts_the_image_that_was_guessed_and_not_its_neighbour():
     given, run = played("guessed")
 

@@ -136,6 +136,7 @@ def test_a_wrong_digest_leaves_nothing(host, part, capsys):
     assert [*local_registry().references(), *local_registry().root.glob("layers/*")] == []
 
 
+@pytest.mark.fast
 def test_plain_http_needs_loopback_or_the_flag(host, monkeypatch, capsys):
     monkeypatch.setattr(transport, "is_loopback", lambda url: False)
     monkeypatch.setattr(transport.urllib.request, "getproxies", dict)
@@ -144,6 +145,7 @@ def test_plain_http_needs_loopback_or_the_flag(host, monkeypatch, capsys):
     assert main(["image", "pull", "--plain-http", f"{host}/public/app:1"]) == 0
 
 
+@pytest.mark.fast
 def test_a_home_made_authority_is_trusted_once_it_is_named(host, monkeypatch, capsys):
     """The authority has no key usage, as in most recipes for a private registry. Docker accepts that."""
     new = [program("openssl", "openssl"), "req", "-x509", "-nodes", "-newkey", "ed25519"]
@@ -229,6 +231,7 @@ def test_a_kubelet_pulls_with_the_secret_of_its_pod(host):
         assert len(list((cluster.folder.parent / ".images/ids").iterdir())) == 1
 
 
+@pytest.mark.fast
 def test_a_pull_replaces_a_damaged_layer(host):
     name = f"{host}/public/app:1"
     assert pull(name) == 0

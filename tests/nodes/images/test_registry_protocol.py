@@ -99,6 +99,7 @@ def redirect(prefix, to):
     )
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("between", ["\n", ", "])
 def test_two_challenges(mock, between):
     both_pull(mock(challenge=f'{BEARER}{between}Basic realm="A Registry"', login=ADA))
@@ -132,6 +133,7 @@ def test_a_token_server_redirects_elsewhere_without_the_login(mock, entry):
     assert [(each.login, each.body, "sesame" in each.path) for each in other.seen] == [(None, b"", False)]
 
 
+@pytest.mark.fast
 def test_a_registry_behind_a_redirect_gets_an_anonymous_token_for_its_own_scope(mock):
     behind = mock(challenge=f'{BEARER},scope="repository:moved/app:pull repository:base:pull"')
     onwards = redirect("/v2/team", f"{behind.url}/v2/moved")
@@ -142,6 +144,7 @@ def test_a_registry_behind_a_redirect_gets_an_anonymous_token_for_its_own_scope(
     assert scopes == [["repository:moved/app:pull", "repository:base:pull"]]
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("challenge", ['Basic realm="x"', 'Bearer realm="FRONT/token"'])
 def test_another_host_cannot_ask_for_the_login(mock, challenge):
     behind = mock()
@@ -171,6 +174,7 @@ def test_a_redirect_without_a_target(mock):
         pulls(mock(lambda request: (307, {}, b"")).image)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("part", ["/token", "manifests/1", "manifests/sha", *map(oci.digest_of, (CONFIG, LAYER))])
 def test_every_request_waits_and_tries_again(mock, pauses, part):
     left = [(429, {"Retry-After": "7"}, b""), (503, {}, b""), (429, {"Retry-After": "soon"}, b"")]
@@ -183,6 +187,7 @@ def test_a_manifest_that_breaks_off_is_fetched_again(mock):
     pulls(mock(lambda request: request.command == "GET" and left and left.pop()).image)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(("wait", "expected"), [("0", [0.5, 1, 2, 4]), ("25", [25, 25]), ("21600", [])])
 def test_waiting_has_an_end(mock, pauses, wait, expected):
     registry = mock(lambda request: (429, {"Retry-After": wait}, b'{"errors": [{"message": "quota used up"}]}'))
@@ -191,6 +196,7 @@ def test_waiting_has_an_end(mock, pauses, wait, expected):
     assert pauses == expected
 
 
+@pytest.mark.fast
 def test_retry_after_may_be_a_date():
     assert answers.retry_after("Thu, 01 Jan 1970 00:01:00 GMT", 50) == 10
     assert {answers.retry_after(each, time.time()) for each in ("", "nan", "-1", "Thu, 01 Jan 1970 00:01:00 GMT")} == {
@@ -198,6 +204,7 @@ def test_retry_after_may_be_a_date():
     }
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("body", "reason"),
     [
@@ -213,6 +220,7 @@ def test_reasons(body, reason):
     assert answers.reason(body) == reason
 
 
+@pytest.mark.fast
 def test_an_error_quotes_the_registry_and_the_helper(mock, monkeypatch):
     Path("config.json").write_text('{"credsStore": "own"}')
     Path("docker-credential-own").write_text("#!/bin/sh\necho the keychain is locked; exit 1")
@@ -245,6 +253,7 @@ def test_the_word_signatures_does_not_excuse_a_wrong_digest(mock):
         pulls(f"{registry.host}/team/app@{oci.digest_of(manifest())}")
 
 
+@pytest.mark.fast
 def test_each_login_is_tried_once_and_dockers_last(mock):
     registry = mock(challenge=BEARER, login=ADA)
     bob = secret(registry.host, "bob")
@@ -257,6 +266,7 @@ def test_each_login_is_tried_once_and_dockers_last(mock):
     assert tried == [False, False, True, False, True]
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("image", "expected"),
     [

@@ -60,6 +60,7 @@ OPTIONS = {
 
 
 @pytest.mark.soak(challenge=["3c", "3d", "3e", "5b", "6b"])
+@pytest.mark.fast(challenge="6a")
 @pytest.mark.parametrize("challenge", CHALLENGES)
 def test_a_right_node_passes_a_challenge_and_a_wrong_one_does_not(challenge):
     options, (way, words) = OPTIONS.get(challenge, SHORT), WRONG[challenge]
@@ -78,6 +79,7 @@ def test_only_a_change_makes_a_read_of_seq_kv_fresh(way, status, words):
     expect(invoke([*shlex.split(options), "--", "-SI", str(GLOMERS.with_name("counter.py")), way]), status, words)
 
 
+@pytest.mark.fast
 def test_without_arrival_a_node_may_store_nothing():
     expect(play("6a", "forgets", f"{SHORT} --no-arrival"), 0)
 
@@ -104,12 +106,14 @@ def test_bars_on_requests_and_a_missed_rate():
     assert "rate was missed" not in solve("echo", "lin-kv")[1]
 
 
+@pytest.mark.fast
 def test_options_of_maelstrom():
     expect(solve("lin-kv", "lin-kv", "--rate 0 --node-count 1 --no-ssh"), 0, "1 node answered init")
     expect(solve("lin-kv", "lin-kv", "--nodes alpha -n Beta.2 --time-limit 1"), 0)
     expect(solve("txn-list-append", "lin-kv", "--consistency-models read-atomic --time-limit 1"), 0, "implies read-at")
 
 
+@pytest.mark.fast
 def test_a_client_ignores_what_it_does_not_wait_for():
     code = "send('c1', type='echo_ok'); reply(message, type='echo_ok', echo=body['echo']); reply(message, type='ack')"
     expect(misbehave(code, "--time-limit 1"), 0)
@@ -126,6 +130,7 @@ for message in map(json.loads, sys.stdin):
 """
 
 
+@pytest.mark.fast(more="turn wake")
 @pytest.mark.parametrize(
     ("more", "probe", "clock"), [("", 0.1, "real"), ("turn", 120, "real"), ("turn wake", 120, "virt")]
 )
@@ -156,6 +161,7 @@ REAL = "--no-turns --time-limit 0.3 --rate 50 --concurrency 8 --recovery 0"
 """The first request of each client is sent however slow the machine is, and these are enough for the checks."""
 
 
+@pytest.mark.fast
 @pytest.mark.usefixtures("stalls")
 def test_a_late_run_says_so_and_withholds_its_figures():
     status, text = play("3e", "", f"{REAL} --nodes 1 --availability total -o json")
@@ -178,6 +184,7 @@ def test_a_late_run_blames_a_node_only_for_what_is_wrong_at_any_speed():
     assert "n0 " not in text
 
 
+@pytest.mark.fast
 def test_a_stop_of_the_harness_does_not_use_up_the_time_of_a_node(monkeypatch):
     readings, silent = itertools.count(step=1000), SimpleNamespace(lines=[])
     exchanges = iter([None, None, silent])
@@ -272,6 +279,7 @@ def test_the_zip_for_gradescope_builds_and_grades_a_submission():
     assert json.loads(Path("results/results.json").read_text())["score"] == 100
 
 
+@pytest.mark.fast
 def test_the_account_of_a_wrapper_may_write_to_the_folders_of_its_node(grade):
     Path("ada").mkdir()
     Path("ada/run.sh").write_text('echo modes $(stat -c %a . "$TMPDIR") >&2; exit 1')
@@ -296,6 +304,7 @@ def test_run_and_grade_start_the_same_scripts(file, first, mode, end, grade, mon
     assert Path("ada", file).stat().st_mode & 0o777 == mode
 
 
+@pytest.mark.fast
 @pytest.mark.usefixtures("stalls")
 def test_a_machine_that_falls_behind_gives_no_grade(grade, monkeypatch):
     monkeypatch.setattr(grading, "ATTEMPTS", 2)
@@ -313,6 +322,7 @@ def test_a_run_that_takes_too_long_gives_no_grade(grade, monkeypatch):
     assert "not graded: the run was given up" in grade("ada --challenge 1")[2]["ada"]["remark"]
 
 
+@pytest.mark.fast
 def test_a_program_that_another_account_has_built_is_run_as_it_is(tmp_path, monkeypatch):
     def refuse(*args):
         raise PermissionError

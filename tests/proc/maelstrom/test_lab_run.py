@@ -95,6 +95,7 @@ def test_gossip_outlasts_all_faults_that_keep_memory_and_its_seed_repeats():
     assert {s["action"] for s in strikes if s["proof"] == "confirmed"} >= {"partition", "pause", "loss", "delay"}
 
 
+@pytest.mark.fast(fault="--fault 'loss: 50%'")
 @pytest.mark.parametrize(
     ("way", "fault", "status"),
     [
@@ -117,6 +118,7 @@ def test_in_real_time_with_a_kill_and_a_pause(monkeypatch):
     expect(solve("unique-ids", "lin-kv", f"--no-turns --time-limit 1 {faults}"), 0, "real time")
 
 
+@pytest.mark.fast
 def test_a_run_has_a_page():
     solve("kafka", "memory", "--nemesis pause")
     folder = ".capstan/runs/kafka-seed0"
@@ -194,6 +196,7 @@ def test_memory_is_bounded(monkeypatch):
     expect(misbehave("time.sleep(300)"), 2, "more than 1 MB of memory")
 
 
+@pytest.mark.fast
 def test_a_transaction_of_another_shape_is_refused():
     expect(misbehave("reply(message, type='txn_ok', txn=[])", "-w txn-list-append", "txn"), 2, "same micro-operations")
 
@@ -202,16 +205,19 @@ def test_a_silent_node_is_not_waited_for():
     expect(misbehave("time.sleep(600)", "--node-timeout 0.1", "init"), 2, "n0 did not answer init within 0.1 s")
 
 
+@pytest.mark.fast
 def test_a_node_that_refuses_unknown_fields_gets_none(monkeypatch):
     monkeypatch.setattr(Workload, "timeout", 120)
     expect(misbehave("assert len(body) == 4", "--time-limit 0.2", "init"), 0, "real time")
 
 
+@pytest.mark.fast
 def test_chance_from_elsewhere_is_shown_by_its_first_line():
     code = "reply(message, type='echo_ok', echo=body['echo'], pid=os.getpid())"
     expect(misbehave(code, "--twice"), 2, "two runs of the seed differ in line 2")
 
 
+@pytest.mark.fast
 def test_a_node_that_forks_is_ended_with_all_its_processes(tmp_path, monkeypatch):
     monkeypatch.setattr(process, "MAX_PROCESSES", 3)
     code = f"""
@@ -229,6 +235,19 @@ os._exit(0)"""
         time.sleep(0.05)
 
 
+@pytest.mark.fast(
+    options=[
+        "--fault 'kill: n5'",
+        "--fault 'kil: n0'",
+        "--challenge 3c --part 2",
+        "--nemesis fire",
+        "--concurrency n",
+        "--rate nan",
+        "--part 2",
+        "--rate 100000",
+        "--fault 'kill: n0, at: 9s'",
+    ]
+)
 @pytest.mark.parametrize(
     ("options", "words"),
     [
@@ -255,6 +274,7 @@ def test_wrong_options_leave_nothing(options, words):
     assert not list(Path().glob(".capstan/runs/*"))
 
 
+@pytest.mark.fast
 def test_a_file_that_is_no_program():
     Path("plain").write_text("print()")
     with pytest.raises(UsageError, match="chmod"):

@@ -53,6 +53,7 @@ def in_namespace(obj, namespace, **meta):
     return {**obj, "metadata": {**obj["metadata"], "namespace": namespace, **meta}}
 
 
+@pytest.mark.fast
 def test_owners_collect_and_namespaces_end(cluster):
     cluster.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "mine"}})
     cluster.apply(in_namespace(deployment("web", 2), "mine"))
@@ -65,6 +66,7 @@ def test_owners_collect_and_namespaces_end(cluster):
         cluster.wait("nodes = 7", within=0.1)
 
 
+@pytest.mark.fast
 def test_a_reset_brings_back_what_was_kept_and_nothing_else(cluster):
     def places():
         return {place_of(obj) for obj in cluster.run(cluster.client.list_all(["Event", "Lease"]))["items"]}
@@ -86,6 +88,7 @@ def test_a_reset_brings_back_what_was_kept_and_nothing_else(cluster):
     assert (node["metadata"]["labels"].get("x"), bool(node["spec"].get("unschedulable"))) == (None, False)
 
 
+@pytest.mark.fast
 def test_faults_end_with_their_block_or_with_the_reset(cluster):
     with cluster.api("error", code=503, verbs=["create"], kinds=["Pod"]) as fault:
         cluster.apply(deployment("web"))
@@ -189,17 +192,20 @@ def test_a_mistake_is_named(cluster, reference, mistake, fault, times, words, mo
         play(cluster, small(mistake), after_watches(fault), replace(QUICK, **times), reference)
 
 
+@pytest.mark.fast
 def test_an_operator_that_does_not_start_is_not_judged(cluster, tmp_path):
     verdict = check_operator(cluster, ["sh", "-c", "echo no luck; exit 3"], EXAMPLES / "steps.yaml", tmp_path)
     assert (verdict.status, verdict.reason) == (2, "no-fault: the operator ended with status 3")
     assert verdict.results[0].finding.because == ("no luck",)
 
 
+@pytest.mark.fast
 def test_a_create_without_a_content_type_arrives(cluster):
     (state,) = play(cluster, small("untyped"), Trial.act, steps=1).states
     assert sorted(obj["kind"] for obj in state) == ["ConfigMap", "Pool"]
 
 
+@pytest.mark.fast
 def test_an_operator_whose_create_never_succeeds_does_not_hold(cluster, tmp_path):
     (tmp_path / "steps.yaml").write_text("---\n".join((EXAMPLES / "steps.yaml").read_text().split("---\n")[:2]))
     verdict = check_operator(cluster, small("invalid"), tmp_path / "steps.yaml", tmp_path, ["lagging"], QUICK)
@@ -208,6 +214,7 @@ def test_an_operator_whose_create_never_succeeds_does_not_hold(cluster, tmp_path
     assert re.search("never succeeded, .*: POST configmaps blue- was refused .* with 422: .*not a key", verdict.reason)
 
 
+@pytest.mark.fast
 def test_a_request_that_the_proxy_itself_breaks_leaves_the_check_unknown(cluster, tmp_path, monkeypatch):
     forward, broken = Proxy._forward, []
 

@@ -13,6 +13,7 @@ MORE = 70
 
 
 @pytest.mark.slow
+@pytest.mark.fast(name=["no-joint-configuration", "read-without-round"])
 @pytest.mark.parametrize("name", FOUND)
 def test_the_checks_find_it(name: str) -> None:
     _, seed, needs = FOUND[name]

@@ -28,6 +28,7 @@ def play(scenario: Scenario, seed: int = 1, *, tolerate_exits: bool = False) -> 
 
 
 @pytest.mark.slow
+@pytest.mark.fast(snapshots=5, seed=0)
 @pytest.mark.costly
 @pytest.mark.parametrize("snapshots", [5, 10_000])
 def test_replicas_converge_without_losing_acknowledged_writes(seed: int, snapshots: int) -> None:

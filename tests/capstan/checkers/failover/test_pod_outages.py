@@ -32,6 +32,7 @@ def play(fault, replicas=1, profile="kubernetes", check="", more="", wait="8s", 
     return result.checks[0].finding, result.checks[1].finding.figures.get("silence")
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(("fault", "own_steps"), [(RESTART, ["restarted"]), (DELETE, ["recreated", "bound"])])
 def test_the_steps_come_in_order_and_as_predicted(fault, own_steps):
     finding, silence = play(fault)
@@ -60,12 +61,14 @@ def test_a_spare_pod_ends_the_outage_unless_it_was_struck_too():
     assert both["outage"] > both["reaction"] + 0.1
 
 
+@pytest.mark.fast
 def test_a_late_return_violates_the_bound():
     finding, _ = play('{kill: "pods:app=web", for: 3s}', profile="fast", check="within: 2s")
     assert (finding.outcome, "restarted" in finding.predictions) == ("violated", False)
     assert finding.figures["outage"] > 3
 
 
+@pytest.mark.fast
 def test_a_pod_that_is_never_replaced_violates_the_prediction():
     finding, _ = play(DELETE, profile="fast", more="disabled: [pod-creation]")
     assert (finding.outcome, "outage" in finding.figures) == ("violated", False)

@@ -70,6 +70,7 @@ def test_an_unseen_outage_that_the_limit_allows_leaves_the_check_ok():
     assert verdict_of(text).outcome == "holds"
 
 
+@pytest.mark.fast
 def test_requests_during_a_fault_that_spares_the_pods_are_chances_and_leave_no_doubt():
     text = """
 workload: {type: http, clients: 1, rate: 5, options: {service: nginx}}

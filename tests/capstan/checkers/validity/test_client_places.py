@@ -154,7 +154,6 @@ def test_every_output_states_the_rule_and_the_sides():
     assert run_directory._strike(row).places == run.strikes[0].places
 
 
-@pytest.mark.slow
 def test_a_recorded_run_whose_clients_were_on_no_side_is_unknown():
     scenario = load(experiment(cut("worker-0 | rest"), checks=SOME))
     run, _ = play(scenario, 0)

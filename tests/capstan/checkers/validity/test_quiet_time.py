@@ -69,7 +69,6 @@ def test_a_late_mistake_is_found_or_else_named_as_a_gap(check, disabled, step):
     assert (short.outcome, gap_keys(short)[0]) == ("holds", "run-too-short")
 
 
-@pytest.mark.slow
 def test_the_slow_timers_of_a_profile_get_their_time():
     timeline = [{"kill": "controller-manager-0"}, *REPLACED, {"wait": "6s"}]
     given = scenario([WEB], timeline, ["replicas-reached"], {"profile": "kubernetes"})
@@ -78,7 +77,6 @@ def test_the_slow_timers_of_a_profile_get_their_time():
     assert settled_for(run) > 10
 
 
-@pytest.mark.slow
 def test_a_node_that_is_still_coming_up_without_its_pod_is_named_as_a_gap():
     timeline = [{"wait": "1s"}, {"kill": "controller-manager-0"}, {"join": 1}, {"wait": "1s"}]
     _, short = play(scenario([AGENT], timeline, ["daemonset-coverage"], settle="0s", duration="2s"), 0)

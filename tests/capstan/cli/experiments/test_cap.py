@@ -52,6 +52,7 @@ def test_the_data_are_the_same_for_the_same_seed(capsys: pytest.CaptureFixture[s
     assert told[0] != told[2]
 
 
+@pytest.mark.fast(lost=20)
 @pytest.mark.parametrize(("options", "seconds", "lost"), [("", 1, 5), ("", 4, 20), ("--pause 0.05", 4, 40)])
 def test_the_pace_of_the_clients_does_not_follow_the_length_of_the_cut(
     options: str, seconds: int, lost: int, here: Path
@@ -62,6 +63,7 @@ def test_the_pace_of_the_clients_does_not_follow_the_length_of_the_cut(
     assert report["pause_seconds"] == seconds / lost / 2
 
 
+@pytest.mark.fast
 def test_several_lengths_give_the_tables_and_the_plot_of_a_sweep(
     here: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -73,6 +75,7 @@ def test_several_lengths_give_the_tables_and_the_plot_of_a_sweep(
     assert "minority.stale" in (here / "x/plot.svg").read_text()
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("words", "told"),
     [
@@ -104,11 +107,13 @@ def test_what_cannot_be_meant_is_refused_in_one_line(
     assert list(here.iterdir()) == []
 
 
+@pytest.mark.fast
 def test_a_cluster_that_is_named_must_be_there(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["cap", "--cluster", "nowhere"]) == 2
     assert "there is no cluster 'nowhere' here" in capsys.readouterr().err
 
 
+@pytest.mark.fast
 def test_without_the_package_raftos_the_others_are_compared(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -46,6 +46,7 @@ def test_every_spelling_and_python_give_the_same_answer(why):
     assert pod in why(f"pod/{pod} -n shop", 2)
 
 
+@pytest.mark.fast
 def test_each_suggested_question_gets_the_suggested_answer(why):
     rows = [re.split(r"   +", line) for line in why("").splitlines()[1:]]
     assert {"node/worker-1", f"pod/{new_pods()[-1]}"} <= {words.split()[0] for words, _ in rows}
@@ -54,6 +55,7 @@ def test_each_suggested_question_gets_the_suggested_answer(why):
     assert len(json.loads(why("-o json"))) == len(rows)
 
 
+@pytest.mark.fast
 def test_a_time_without_a_subject_lists_what_was_worth_asking_then(why):
     since = lost_node().strikes[0].since
     assert "lost power" not in why(f"--at {since - 0.1:.3f}s")
@@ -64,6 +66,7 @@ def test_a_time_without_a_subject_lists_what_was_worth_asking_then(why):
         assert why(words).splitlines()[0] == headline
 
 
+@pytest.mark.fast
 def test_a_time_counts_from_the_start_or_back_from_the_end(why):
     since = lost_node().strikes[0].since
     assert "lost power" not in why(f"node/worker-1 --at {since - 0.1:.3f}s")
@@ -71,6 +74,7 @@ def test_a_time_counts_from_the_start_or_back_from_the_end(why):
     assert why(f"node/worker-1 --at {since + 3 - lost_node().meta.seconds:.3f}s") == during
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("line", "said"),
     [
@@ -93,12 +97,14 @@ def test_a_mistake_gets_one_line(why, line, said):
     assert said in error
 
 
+@pytest.mark.fast
 def test_a_run_of_an_earlier_release_says_that_it_has_no_reasons(why, tmp_path):
     run_directory.write(replace(without_reasons(lost_node()), events=()), None, tmp_path)
     assert json.loads(why("pod/any -o json", run=tmp_path))["origin"] == "no reasons"
     assert why("", run=tmp_path).startswith("No reasons")
 
 
+@pytest.mark.fast
 def test_completion_offers_kinds_and_then_names(folder):
     def offered(*words):
         return [word for word, _ in offer_for(cli, ["why", "--run", str(folder), *words[:-1]], words[-1]).words]
@@ -117,6 +123,7 @@ def test_each_cluster_of_a_simulated_federation_answers_for_itself():
         assert federation["west"].why("node/worker-0").faults == ()
 
 
+@pytest.mark.fast
 def test_heal_takes_the_faults_of_an_answer():
     with capstan.Cluster.simulated(masters=1, workers=3) as cluster:
         cluster.poweroff("worker-0")

@@ -38,6 +38,7 @@ def test_json_output(capsys: pytest.CaptureFixture[str]) -> None:
     assert row["because"]
 
 
+@pytest.mark.fast
 def test_exit_status_when_a_bug_is_not_found(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -54,6 +55,7 @@ def test_a_scenario_without_a_bug(capsys: pytest.CaptureFixture[str]) -> None:
     assert (status, text) == (0, "2 runs without a bug, 0 with a violation\n")
 
 
+@pytest.mark.fast
 def test_list_by_component(capsys: pytest.CaptureFixture[str]) -> None:
     status, text, _ = run_zoo(capsys, "--list", "--component", "proxy", "--component", "scheduler")
     assert status == 0
@@ -62,6 +64,7 @@ def test_list_by_component(capsys: pytest.CaptureFixture[str]) -> None:
     assert "lost-update" not in text
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("words", "sentence"),
     [

@@ -65,12 +65,14 @@ MISTAKES = {
 }
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("what", MISTAKES)
 def test_what_is_remembered_by_name_or_content_is_found(process, what):
     number, rule, changes = MISTAKES[what]
     assert explore.search(solution(process, number, changes), 1).found.rule == rule
 
 
+@pytest.mark.fast
 def test_a_leader_that_takes_an_equal_write_for_a_copy_is_found(process):
     append = "self.log.append(Entry(self.term, len(self.log) + 1, data))"
     wrong = solution(process, "3", {append: f"if not data or self.log[-1].data != data: {append}"})
@@ -78,6 +80,7 @@ def test_a_leader_that_takes_an_equal_write_for_a_copy_is_found(process):
     assert "equal writes" in sim.failures["leader-appends"].sentence
 
 
+@pytest.mark.fast
 def test_a_member_that_takes_an_equal_vote_for_a_copy_is_found(process):
     wrong = solution(process, "2", shipped_lab("2").wrong["equal-vote-taken-for-a-copy"].replace)
     (sim,) = grading.play(wrong, 0, trials=["election-cases"])
@@ -90,6 +93,7 @@ NEVER_REUSED = {
 }
 
 
+@pytest.mark.fast
 def test_a_folder_whose_text_called_names_unique_keeps_its_points(tmp_path):
     lab, folder = shipped_lab("8"), tmp_path / "mine"
     handout.start(lab, "ada", folder)
@@ -114,6 +118,7 @@ def assert_passes(right):
     assert sum(outcome.cases.values())
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("number", ["6", "7", "8", "9", "10", "12", "13", "14", "15"])
 def test_every_sweep_has_such_cases_and_the_reference_passes_them(process, number):
     assert_passes(solution(process, number))

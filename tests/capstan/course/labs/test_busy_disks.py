@@ -107,6 +107,7 @@ def test_a_raft_that_keeps_work_back_keeps_its_points(process, number, subclass)
     assert list(findings(process, number, subclass)) == []
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("number", "subclass", "sentence"),
     [
@@ -128,6 +129,7 @@ def duties_of(term, log):
 OLD, NEW = Entry(1, 1, b"old"), Entry(2, 1, b"new")
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(("applied", "broken"), [(NEW, []), (OLD, ["cut-only-conflicts"])])
 def test_an_entry_may_be_written_after_it_was_applied_but_not_replaced(applied, broken):
     duties, found = duties_of(2, [OLD])
@@ -137,6 +139,7 @@ def test_an_entry_may_be_written_after_it_was_applied_but_not_replaced(applied, 
     assert found == broken
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(("log", "broken"), [([], []), ([OLD], ["vote-for-current-log"])])
 def test_a_vote_is_judged_by_the_log_at_its_first_request(log, broken):
     duties, found = duties_of(1, log)
@@ -147,6 +150,7 @@ def test_a_vote_is_judged_by_the_log_at_its_first_request(log, broken):
     assert found == broken
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     "instead", ["[]", "[AppendReply(m.src, m.dst, self.term, m.index, True)]"], ids=["drop", "refuse"]
 )

@@ -39,6 +39,19 @@ def test_from_the_skeleton_to_full_points(lab, monkeypatch):
     assert "ada: 100 of 100 points" in lab("check 'my lab' --seeds 2")
 
 
+@pytest.mark.fast(
+    name=[
+        "04-disks",
+        "01-once",
+        "11-find-it",
+        "16-primary-backup",
+        "13-snapshots",
+        "09-failover",
+        "08-scheduler",
+        "14-members",
+        "05-reads",
+    ]
+)
 @pytest.mark.parametrize("name", [folder.name for folder in shipped_folders()])
 def test_a_handout_has_no_reference_and_its_first_failure_has_a_page(lab, name):
     lab(f"start {name} mine --student ada")
@@ -52,6 +65,7 @@ def test_a_handout_has_no_reference_and_its_first_failure_has_a_page(lab, name):
     assert "rule-named" not in Path("mine/trace.txt").read_text()
 
 
+@pytest.mark.fast
 def test_the_page_of_a_run_has_its_faults_and_operations(lab):
     lab("start 5 mine --student ada")
     solve("mine", "5", "ada")
@@ -101,6 +115,7 @@ def test_the_zip_grades_a_submission(lab):
     assert "again:  capstan lab check . --seed" in result["tests"][2]["output"]
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("options", "text"),
     [
@@ -116,6 +131,7 @@ def test_no_zip_is_written_that_would_fail_at_gradescope(lab, options, text):
     assert not Path("autograder.zip").exists()
 
 
+@pytest.mark.fast
 def test_classroom_50_takes_the_identity_from_its_runner(lab, monkeypatch):
     lab("start 6 mine --student ada")
     solve("mine", "6", "ada")
@@ -148,6 +164,7 @@ def test_verify_finds_a_faulty_lab(lab, file, old, new, status, text):
     assert text in lab("verify short --seeds 1 --sets 1 --no-mutants", status)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("line", "text"),
     [
@@ -184,6 +201,7 @@ def test_a_lab_starts_with_the_students_earlier_files_or_with_ours(lab):
     assert 'ours: ["raft.py"]' in Path("next/student.yaml").read_text()
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("name", [folder.name for folder in shipped_folders()])
 def test_what_a_lab_builds_on_is_in_an_earlier_lab(name):
     for file, earlier in shipped_lab(name).builds_on.items():

@@ -19,6 +19,18 @@ def process():
 
 
 @pytest.mark.slow
+@pytest.mark.fast(
+    wrong=[
+        "pod-first-seen-ending-weighs-nothing",
+        "no-room-remembered-until-cpu-is-freed",
+        "assumes-nothing",
+        "no-room-remembered-until-an-event",
+        "copies-counted-but-released-once",
+        "endpoints-never-leave",
+        "old-event-ends-assumption",
+    ]
+)
+@pytest.mark.fast(number=["9", "7"])
 @pytest.mark.parametrize(
     ("number", "wrong", "order"),
     [
@@ -76,7 +88,6 @@ def test_an_endpoint_may_have_any_node_that_a_slice_names_now(process, kept, rul
     assert broken(solution(process, "10", changes), "fields.1.22") == rules
 
 
-@pytest.mark.slow
 def test_a_controller_that_makes_one_write_at_each_look_passes_among_many_nodes(process):
     slow = other_solution(process, "07-daemonset", VARIANTS["07-daemonset"]["one-write-at-each-look"])
     assert broken(slow, "nodes.0.2") == []

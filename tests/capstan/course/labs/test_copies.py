@@ -39,6 +39,7 @@ def test_a_disguised_copy_is_remarked_on_and_another_design_is_not(file):
     ]
 
 
+@pytest.mark.fast
 def test_padding_does_not_hide_a_copy():
     own, padding = ((HERE / "other_designs" / name).read_text() for name in ("kv.py", "shards.py"))
     assert remarks("12", {"kv.py": own}, {"kv.py": own + padding}) == [
@@ -59,6 +60,7 @@ def test_what_was_given_in_an_earlier_lab_and_carried_over_is_no_copy(lab, taken
     assert remarks(lab, {file: reference(taken, file)}) != [[]]
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(("lab", "taken"), [("2", "02-election"), ("2", "03-log"), ("3", "03-log")])
 def test_a_reference_is_remarked_on_whatever_the_folder_claims(lab, taken):
     [[remark]] = remarks(lab, {"raft.py": reference(taken, "raft.py")}, ours=["raft.py"])

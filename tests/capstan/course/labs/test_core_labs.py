@@ -166,6 +166,9 @@ def process():
         yield started
 
 
+@pytest.mark.fast(
+    design=["joint-with-learners", "discards-later-and-checks-its-quorum", "pipelines-and-checks-its-quorum"]
+)
 @pytest.mark.parametrize(("name", "design"), [(name, design) for name in RIGHT for design in RIGHT[name]])
 def test_another_design_keeps_its_points(name, design, process):
     lab = shipped_lab(name)

@@ -29,6 +29,7 @@ def test_each_lab_has_a_number_of_its_own():
 
 
 @pytest.mark.soak(name=["03-log", "04-disks", "05-reads", "12-kv", "13-snapshots", "14-members", "15-shards"])
+@pytest.mark.fast(name=["06-cache", "09-failover"])
 @pytest.mark.parametrize("name", LABS)
 def test_the_lab_grades_fairly(name):
     lab = shipped_lab(name)
@@ -39,6 +40,20 @@ def test_the_lab_grades_fairly(name):
     assert [text for good, text in verify(lab, seeds=8, sets=1) if not good] == []
 
 
+@pytest.mark.fast(
+    name=[
+        "09-failover",
+        "04-disks",
+        "13-snapshots",
+        "05-reads",
+        "10-service",
+        "01-once",
+        "08-scheduler",
+        "11-find-it",
+        "06-cache",
+        "12-kv",
+    ]
+)
 @pytest.mark.parametrize("name", [name for name in LABS if not shipped_lab(name).scenarios])
 def test_a_solution_for_other_parameters_fails(name, process):
     lab = shipped_lab(name)

@@ -61,6 +61,7 @@ def inside(folder, files=CACHE):
     return {f"{folder}{name}": text for name, text in files.items()}
 
 
+@pytest.mark.fast
 @pytest.mark.usefixtures("here")
 @pytest.mark.parametrize(
     "files",
@@ -86,6 +87,7 @@ def test_the_solution_is_found(files):
     assert (found.error, found.student, found.files["cache.py"]) == ("", "ada", "# mine")
 
 
+@pytest.mark.fast
 @pytest.mark.usefixtures("here")
 @pytest.mark.parametrize(
     ("data", "text"),
@@ -100,6 +102,7 @@ def test_a_file_is_decoded_as_python_would(data, text):
     assert text in read_submission(Path("in")).files["cache.py"]
 
 
+@pytest.mark.fast
 @pytest.mark.usefixtures("here")
 @pytest.mark.parametrize(
     "data",
@@ -131,6 +134,7 @@ def with_offset_past_64_bits():
     return data.getvalue()
 
 
+@pytest.mark.fast
 @pytest.mark.usefixtures("here")
 @pytest.mark.parametrize(
     ("data", "error"),
@@ -167,6 +171,7 @@ def tar_with_link():
     return data.getvalue()
 
 
+@pytest.mark.fast
 @pytest.mark.usefixtures("here")
 @pytest.mark.parametrize(
     ("data", "error"),
@@ -252,6 +257,7 @@ def test_an_export_may_be_unpacked_or_packed_again(export, ids):
         assert submission_of(found[0], LAB).files == solution("ada")
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     "text",
     [
@@ -280,6 +286,7 @@ def test_the_names_of_a_roster_reach_the_results(lab, code):
     assert "save it as UTF-8" in lab("grade 'Zoë Šimek' --lab short --key key --roster class.csv", 2)
 
 
+@pytest.mark.fast
 def test_without_student_yaml_the_parameters_are_those_of_the_file(lab):
     students = {str(LAB.parameters_of(name)): name for name in ("in", *"abcdefgh")}
     other = next(name for drawn, name in students.items() if drawn != str(LAB.parameters_of("in")))

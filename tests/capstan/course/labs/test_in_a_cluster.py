@@ -77,6 +77,7 @@ def assert_stopped(result, folder, pattern):
 # ── right solutions ──────────────────────────────────────────────────────────────────────────────────────────
 
 
+@pytest.mark.fast
 def test_all_five_run_an_application_through_faults(tmp_path):
     folders = [solution(tmp_path, lab) for lab in (4, 7, 8, 9, 10)]
     before = {path: path.read_bytes() for path in tmp_path.rglob("*") if path.is_file()}
@@ -125,12 +126,14 @@ def run_store(folder):
     return capstan.run(text)
 
 
+@pytest.mark.fast(lab=3)
 @pytest.mark.parametrize(("lab", "added"), [(3, {"raft": FORGETFUL}), (4, {}), (5, {}), (13, {}), (14, {})])
 def test_a_raft_is_linearizable_over_restarts(tmp_path, lab, added):
     result = run_store(solution(tmp_path, lab, **added))
     assert result, result.reason
 
 
+@pytest.mark.fast
 def test_a_hunt_draws_only_faults_and_checks_that_a_lab_raft_allows(tmp_path):
     cluster = {"only": "store", "masters": 4, "replace": add_labs({}, [solution(tmp_path, 4)])}
     text = json.dumps({"capstan": 1, "cluster": cluster, "nemesis": {"for": "1s"}}, indent=1)
@@ -143,6 +146,7 @@ def test_a_hunt_draws_only_faults_and_checks_that_a_lab_raft_allows(tmp_path):
     assert any(strike.proof == "confirmed" for strike in result.run.strikes)
 
 
+@pytest.mark.fast
 def test_the_side_of_the_tie_breaker_takes_writes(tmp_path):
     double = parameter(4, "tie_breaker")
     other, *rest = sorted({f"store-{n}" for n in range(4)} - {double})
@@ -172,6 +176,7 @@ class Scheduler(Scheduler):
 """
 
 
+@pytest.mark.fast
 def test_the_scheduler_chooses_among_the_nodes_that_other_rules_allow(tmp_path):
     term = {"labelSelector": {"matchLabels": {"app": "apart"}}, "topologyKey": "kubernetes.io/hostname"}
     apart = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
@@ -190,6 +195,7 @@ def test_the_scheduler_chooses_among_the_nodes_that_other_rules_allow(tmp_path):
         cluster.wait(lambda: nodes_of(cluster, "packed") == ["worker-0"] * 3)
 
 
+@pytest.mark.fast
 def test_a_daemonset_follows_the_label_of_the_lab_and_reports_a_new_template(tmp_path):
     with simulated(solution(tmp_path, 7)) as cluster:
         cluster.apply([AGENT, workload("DaemonSet", "one", nodeSelector={"kubernetes.io/hostname": "worker-1"})])
@@ -216,6 +222,7 @@ class Scheduler(Scheduler):
 """
 
 
+@pytest.mark.fast
 def test_solutions_that_rely_on_the_shapes_of_their_labs_run_on_real_objects(tmp_path):
     folders = [solution(tmp_path, 8, scheduler=RELIES_ON_NODES), solution(tmp_path, 9), solution(tmp_path, 10)]
     endpoint_slice = {
@@ -241,6 +248,7 @@ def test_solutions_that_rely_on_the_shapes_of_their_labs_run_on_real_objects(tmp
         assert {host.state for host in cluster.status().hosts.values()} == {"running"}
 
 
+@pytest.mark.fast
 def test_a_pod_that_another_scheduler_binds_elsewhere_is_forgotten_first():
     calls = []
 
@@ -278,6 +286,7 @@ class EndpointBalancer(EndpointBalancer):
 """
 
 
+@pytest.mark.fast
 def test_the_balancer_picks_for_each_connection(tmp_path, capsys):
     result = run_http(solution(tmp_path, 10, proxy=PRINTS_PICKS))
     assert result, result.reason
@@ -326,6 +335,8 @@ WRONG_RAFTS = [
 ]
 
 
+@pytest.mark.fast(pattern=["vote-durable", "interface: store-. answers nonsense"])
+@pytest.mark.fast(lab=5)
 @pytest.mark.parametrize(("lab", "module", "added", "pattern"), WRONG_RAFTS, ids=[row[-1][:16] for row in WRONG_RAFTS])
 def test_a_wrong_raft_stops_its_member(tmp_path, monkeypatch, lab, module, added, pattern):
     monkeypatch.setattr("capstan.execution.cluster_setup.READY_TIMEOUT", 2.0)
@@ -384,6 +395,7 @@ def planned(tmp_path, folders, *words):
     return boot.plan(tmp_path / "dev", with_labs(given, folders)).spec
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("labs", "words", "says"),
     [
@@ -406,6 +418,7 @@ def test_what_does_not_fit_is_refused(tmp_path, labs, words, says):
     assert not (tmp_path / "dev").exists()
 
 
+@pytest.mark.fast(added=["import numpy", "raise SystemExit", "def broken(:"])
 @pytest.mark.parametrize(
     ("added", "says"),
     [
@@ -424,6 +437,7 @@ def test_a_file_that_does_not_import_is_refused(tmp_path, monkeypatch, added, sa
         planned(tmp_path, [solution(tmp_path, 8, scheduler=added)])
 
 
+@pytest.mark.fast
 def test_a_folder_that_is_no_lab_is_refused(tmp_path):
     with pytest.raises(UsageError, match="no such folder"):
         planned(tmp_path, [tmp_path / "absent"])
@@ -437,6 +451,7 @@ def test_a_folder_that_is_no_lab_is_refused(tmp_path):
         planned(tmp_path, [tmp_path])
 
 
+@pytest.mark.fast
 def test_a_teachers_copy_runs_with_the_parameters_that_lab_check_takes(tmp_path):
     handout.copy_lab(shipped_lab("13"), tmp_path / "own")
     folder, written = solution(tmp_path, 13), parameter(13, "tie_breaker")

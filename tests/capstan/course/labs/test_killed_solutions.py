@@ -42,6 +42,7 @@ def kill(monkeypatch):
     return before
 
 
+@pytest.mark.fast(verb="begin")
 @pytest.mark.parametrize(("verb", "name"), [("call", "SIGKILL"), ("call", "SIGINT"), ("begin", "SIGTERM")])
 def test_a_killed_solution_is_graded_again(kill, verb, name):
     signals = [signal.Signals[name]]
@@ -55,6 +56,7 @@ def test_a_stopped_solution_is_graded_again(kill, monkeypatch):
     assert grade(FILES).points == 94
 
 
+@pytest.mark.fast
 def test_an_answer_that_comes_just_after_the_wait_for_it_is_no_silence(monkeypatch):
     def state_after_the_answer(pid):
         os.kill(pid, signal.SIGCONT)
@@ -69,6 +71,7 @@ def test_an_answer_that_comes_just_after_the_wait_for_it_is_no_silence(monkeypat
         assert process.ask("begin", {}, []) == answer
 
 
+@pytest.mark.fast
 def test_a_solution_that_is_always_killed_gets_no_mark(kill, lab):
     kill("begin", [signal.SIGKILL] * 3)
     write({"ada/cache.py": FILES["cache.py"], "ada/student.yaml": "student: ada", "class.csv": "login\nada"})

@@ -74,6 +74,7 @@ def process():
         yield started
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("design", "mistake", "order", "rule"),
     [

@@ -30,6 +30,7 @@ def test_no_entry_of_harmless_is_stale(name):
 
 
 @pytest.mark.soak(name=["05-reads", "12-kv", "13-snapshots", "14-members", "15-shards"])
+@pytest.mark.fast(name=["08-scheduler", "10-service", "09-failover", "11-find-it"])
 @pytest.mark.parametrize("name", LABS)
 def test_a_sample_of_mutants_loses_points(name, process):
     """The bar allows a few survivors, of which a sample may meet one. The next test plays all mutants."""
@@ -50,6 +51,7 @@ def test_all_mutants_together_meet_the_bar(name, lab):
     assert f"the bar is {95 if shipped_lab(name).scenarios else 98} %" in lab(f"verify {name} --mutants-only")
 
 
+@pytest.mark.fast
 def test_a_mutant_that_only_the_search_catches_is_no_survivor(lab):
     lab("new mine --template 10")
     reference = "mine/reference/proxy.py"
@@ -76,6 +78,7 @@ def verify(lab):
     return lambda options, status=0: lab(f"verify mine --mutants-only --mutant-seeds 1 {options}", status)
 
 
+@pytest.mark.fast
 def test_only_a_lab_with_harmless_yaml_must_reach_the_bar(verify):
     Path("mine/harmless.yaml").unlink()
     assert "survived: cache.py:33: `self.ahead = {name" in verify("--only advance")
@@ -83,6 +86,7 @@ def test_only_a_lab_with_harmless_yaml_must_reach_the_bar(verify):
     assert "0 harmless, 4 survived; the bar is 98 %" in verify("--only advance", 1)
 
 
+@pytest.mark.fast
 def test_survivors_are_played_again_until_they_have_a_reason(verify):
     Path("mine/harmless.yaml").write_text("")
     verify("--only advance --survivors left.yaml", 1)

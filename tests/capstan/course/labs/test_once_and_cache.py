@@ -69,6 +69,7 @@ def test_a_server_whose_memory_grows_loses_points(broken, first, each):
     assert broken("1", server_with(first, each)) == {"bounded-memory"}
 
 
+@pytest.mark.fast
 def test_growth_in_a_short_run_costs_no_points(broken):
     assert broken("1", server_with("self.log = []", "self.log = [*self.log[-999:], now]"), seeds=2) == set()
 
@@ -180,6 +181,7 @@ def test_only_a_new_pod_of_an_old_name_may_be_reported_as_two_changes(broken, fi
 FAULT = "{at: 2, do: kill, target: all, seconds: 1}"
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("old", "new", "found"),
     [

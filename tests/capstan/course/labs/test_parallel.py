@@ -38,6 +38,7 @@ def test_failures_and_crashes_are_the_same(process, number, changes):
     assert alone.error or alone.search.found
 
 
+@pytest.mark.fast
 def test_workers_share_the_limited_seeds_of_a_trial(process):
     right = solution(process, "2")
     lab = replace(right.lab, trials=["election-cases", "election-run"])
@@ -46,6 +47,7 @@ def test_workers_share_the_limited_seeds_of_a_trial(process):
     assert reasons["true-requests"].endswith("(1 of the 3)")
 
 
+@pytest.mark.fast
 def test_the_grader_takes_over_from_a_killed_worker(process):
     grader = os.getpid()
 

@@ -191,6 +191,7 @@ def cases_of(lab):
         "votes-for-its-leader",
     ]
 )
+@pytest.mark.fast(name=["goes-back-at-the-next-heartbeat", "follows-every-refusal", "refuses-a-second-copy"])
 @pytest.mark.parametrize("name", RAFTS)
 def test_an_unusual_raft_keeps_its_points(process, name):
     assert findings(process, shipped_lab("4"), RAFTS[name], [*cases_of(shipped_lab("4")), "log-run"]) == []
@@ -203,11 +204,13 @@ def test_unusual_reads_keep_their_points(process, name):
     assert findings(process, shipped_lab("5"), READS[name], ["replicas", *cases, "log-run"]) == []
 
 
+@pytest.mark.fast
 def test_a_raft_with_a_log_keeps_its_points_in_the_first_lab(process):
     lab = replace(shipped_lab("3"), checks=shipped_lab("2").checks)
     assert findings(process, lab, RAFTS["votes-resent"], shipped_lab("2").trials) == []
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("acknowledged", "broken"), [((2, 2), []), ((2, 1), ["commit-own-term"]), ((1, 1), ["commit-own-term"])]
 )
@@ -263,11 +266,13 @@ def test_a_mistake_is_named(process, lab, trial, changes, sentence):
     assert re.match(sentence, findings(process, shipped_lab(lab), changes, [trial])[0])
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("text", [ONE_FRAME_A_BATCH, WITH_A_HEADER], ids=["one-frame-a-batch", "with-a-header"])
 def test_a_log_in_another_format_keeps_its_points(process, text):
     assert findings(process, shipped_lab("4"), {}, ["wal"], {"wal.py": text}, range(10)) == []
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     "asks", ["self.role = 'pre-candidate'", "self.outbox += [Vote(self.config.id, self.peers[0], 1, 0, 0)]"]
 )
@@ -311,6 +316,7 @@ def test_the_cases_hold_for_other_sizes_without_a_tie_breaker(process, members):
     assert findings(process, lab, {"2 if name == TIE_BREAKER else 1": "1"}, [*cases_of(lab), "log-histories"]) == []
 
 
+@pytest.mark.fast
 def test_a_later_lab_plays_the_earlier_cases_in_every_tenth_seed(process):
     lab = shipped_lab("5")
     solution = Solution(lab, lab.files("reference", lab.parameters_of("0")), lab.parameters_of("0"), process)
@@ -318,6 +324,7 @@ def test_a_later_lab_plays_the_earlier_cases_in_every_tenth_seed(process):
     assert played == [lab.trials, ["replicas", "read-cases", "log-histories", "log-run"]]
 
 
+@pytest.mark.fast
 def test_rationed_trials_play_the_first_seeds_of_each_solution_and_play_them_again(process):
     lab = replace(shipped_lab("2"), settings={"most_seeds": {"cases": 2}})
 
@@ -333,6 +340,7 @@ def test_rationed_trials_play_the_first_seeds_of_each_solution_and_play_them_aga
     assert played(only_once, [10]) == [10]
 
 
+@pytest.mark.fast
 def test_a_log_that_exceeds_the_limits_of_a_call_keeps_its_points(process):
     changes = {"self.disk.sync()": "self.disk.sync(), bytes(1 << 31)"}
     assert findings(process, shipped_lab("4"), changes, ["wal-bounds"]) == []

@@ -20,11 +20,13 @@ pytestmark = pytest.mark.slow
 WRONG = {each.check: name for name, each in shipped_lab("6").wrong.items()}
 
 
+@pytest.mark.fast
 def test_every_rule_of_safety_exists():
     assert SAFETY_RULES <= RULES.keys()
     assert UNSAFE_WAYS.keys() <= RULES.keys() - SAFETY_RULES
 
 
+@pytest.mark.fast(check="never-back-in-time")
 @pytest.mark.parametrize(("check", "is_limited"), [("never-back-in-time", True), ("resumes-in-place", False)])
 def test_only_a_broken_rule_of_safety_limits_the_points(lab, check, is_limited):
     lab("start 6 mine --student ada --rubric safety")
@@ -35,6 +37,7 @@ def test_only_a_broken_rule_of_safety_limits_the_points(lab, check, is_limited):
     assert ("ada: 30 of 100" in text, "the rubric safety (minus" in text) == (is_limited, is_limited)
 
 
+@pytest.mark.fast
 def test_a_harmless_mistake_does_not_hide_a_stale_read_from_the_search():
     lab = shipped_lab("12")
     parameters = lab.parameters_of("ada")
@@ -46,6 +49,7 @@ def test_a_harmless_mistake_does_not_hide_a_stale_read_from_the_search():
     assert re.findall(r"broken: (\S+):", grade_text(grade, None)) == ["answers-resume", "one-order"]
 
 
+@pytest.mark.fast
 @pytest.mark.usefixtures("short")
 def test_a_folder_keeps_its_rubric_unless_the_teacher_names_one(lab):
     lab("start short old --student ada")

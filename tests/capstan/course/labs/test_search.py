@@ -35,6 +35,7 @@ def solution():
 
 
 @pytest.mark.soak(number="3")
+@pytest.mark.fast(changes=["any-reply-taken", "forget-term"])
 @pytest.mark.parametrize(
     ("number", "changes", "rule", "steps"),
     [
@@ -53,6 +54,7 @@ def test_the_search_alone_finds_a_mistake_within_its_default_bound(solution, num
     assert (found.rule, len(found.steps)) == (rule, steps)
 
 
+@pytest.mark.fast
 def test_a_search_for_some_rules_goes_on_past_an_exception(solution):
     raises = {"self.heartbeat(now)\n            case Append": "1 / 0\n            case Append"}
     both = solution("2", shipped_lab("2").wrong["vote-twice"].replace | raises)
@@ -74,12 +76,14 @@ def test_a_right_solution_breaks_no_rule(solution, number, changes):
     assert max(coverage.depth for coverage in outcome.covered) >= 2
 
 
+@pytest.mark.fast
 def test_the_bound_is_a_count(solution):
     first, again, further = (explore.search(solution("3", {}), factor).covered for factor in (0.01, 0.01, 0.03))
     assert first == again
     assert all(less.states < more.states for less, more in zip(first, further, strict=True))
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     "changes",
     [
@@ -144,6 +148,7 @@ def test_the_again_line_replays_the_order(lab, monkeypatch):
     assert "search:" not in lab("check mine --seeds 1 --search 0", 1)
 
 
+@pytest.mark.fast
 def test_the_end_of_the_cpu_time_in_the_last_replay_is_no_exception_of_the_student(solution, monkeypatch):
     def call(*args):
         raise OutOfCpuError("once.py:3: too slow: all runs together may take 70 s of CPU")
@@ -162,6 +167,7 @@ def test_a_process_that_has_used_up_its_cpu_time_ends_the_search(solution):
         explore.search(replace(sound, files=files, process=process), 0.01)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("number", "options", "text"),
     [
@@ -180,6 +186,7 @@ def test_bad_options_are_refused(lab, number, options, text):
     assert not Path("mine/trace.txt").exists()
 
 
+@pytest.mark.fast
 def test_a_lab_names_a_search_that_exists(lab):
     lab("new own --template 2")
     change("own/lab.yaml", "search: elections", "search: everything")

@@ -21,6 +21,7 @@ def process():
         yield started
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("name", ["kv", "shards"])
 def test_another_design_keeps_every_rule(name, process):
     lab = shipped_lab(name)
@@ -31,6 +32,7 @@ def test_another_design_keeps_every_rule(name, process):
     assert {rule for sim in runs for rule in sim.judged} >= lab.checks.keys() - {"other-rules"}
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("line", "error"),
     [
@@ -69,6 +71,7 @@ LONG_MISTAKES = {
 }
 
 
+@pytest.mark.fast(mistake="pause-without-limit")
 @pytest.mark.parametrize("mistake", LONG_MISTAKES)
 def test_a_long_fault_shows_what_ends_with_time(mistake, process):
     lab, (rule, replace) = shipped_lab("kv"), LONG_MISTAKES[mistake]
@@ -77,6 +80,7 @@ def test_a_long_fault_shows_what_ends_with_time(mistake, process):
     assert (sim.error, list(sim.failures)) == ("", [rule])
 
 
+@pytest.mark.fast
 def test_request_numbers_that_wrap_lose_points_in_a_copy_of_the_lab_without_a_search(process):
     lab, replace = shipped_lab("kv"), {"self.number += 1": "self.number = (self.number + 1) % 256"}
     files = edited(lab.files("reference", PARAMETERS), replace, "")
@@ -103,6 +107,7 @@ def test_a_trace_shows_commands_as_values(process):
     assert "\\x9" not in text
 
 
+@pytest.mark.fast(rule="appends-kept")
 @pytest.mark.parametrize(
     ("rule", "order", "shortcut"),
     [

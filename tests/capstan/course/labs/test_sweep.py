@@ -36,6 +36,20 @@ def broken(solution, order):
     return list(sim.failures)
 
 
+@pytest.mark.fast(
+    wrong=[
+        "deposed-by-a-late-reply",
+        "reads-take-no-lock",
+        "steps-kept-for-the-other-shard",
+        "change-outlives-its-log",
+        "hundred-sessions-in-a-snapshot",
+        "late-requests-kept-by-followers",
+        "change-sought-among-the-last-entries",
+        "covered-change-counts-after-a-restart",
+        "ids-of-32-bits",
+        "contradiction-judged-by-the-last-entry",
+    ]
+)
 @pytest.mark.parametrize(
     ("number", "wrong", "order"),
     [
@@ -59,6 +73,7 @@ def test_a_case_tells_a_mistake_from_the_reference(process, number, wrong, order
     assert broken(solution(process, number), order) == []
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("number", "wrong", "order", "rule"),
     [
@@ -182,6 +197,7 @@ MISTAKES = {
 }
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("mistake", MISTAKES)
 def test_a_row_without_raft_shows_a_mistake(process, mistake):
     number, row, rule, changes = MISTAKES[mistake]
@@ -205,6 +221,7 @@ def test_the_reference_passes_a_row_without_raft(process, number, row):
     assert first_failure(solution(process, number), row) == []
 
 
+@pytest.mark.fast
 def test_the_steps_show_the_answer_of_a_client_that_has_waited(process):
     changes = shipped_lab("12").wrong["barriers-counted-anew-after-a-restart"].replace
     _, steps = explore.replay(solution(process, "12", changes), "get.6.1")
@@ -212,6 +229,7 @@ def test_the_steps_show_the_answer_of_a_client_that_has_waited(process):
     assert any("client-1 gets '' for ['get', 'y']" in step for step in steps[waits:])
 
 
+@pytest.mark.fast
 def test_a_restore_that_keeps_an_emptied_key_is_found(process):
     changes = {
         "return [self.data,": "return [{key: value for key, value in self.data.items() if value},",
@@ -220,6 +238,7 @@ def test_a_restore_that_keeps_an_emptied_key_is_found(process):
     assert broken(solution(process, "13", changes), "clear.8.2") == ["one-order"]
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("number", "order", "held"), [("13", "snapshot.1.2", "InstallSnapshot"), ("14", "remove.0.1", "Append")]
 )
@@ -237,6 +256,7 @@ def test_ids_of_64_random_bits_are_enough(process):
     assert "the servers take the two for one" in steps[-1]
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("spell", [int, str, hex, lambda number: number.to_bytes(5)])
 def test_the_fewest_ids_that_the_text_allows_are_measured_as_enough(spell):
     rng = Random(0)
@@ -244,6 +264,7 @@ def test_the_fewest_ids_that_the_text_allows_are_measured_as_enough(spell):
     assert variety(samples) >= 2 ** (ID_BITS - 1)
 
 
+@pytest.mark.fast
 def test_a_session_that_ends_after_an_hour_is_found(process):
     changes = {
         "self.sessions = host, {}, {}": "self.sessions, self.seen = host, {}, {}, {}",
@@ -253,6 +274,7 @@ def test_a_session_that_ends_after_an_hour_is_found(process):
     assert broken(solution(process, "12", changes), "day.0.1") == ["applied-once"]
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("order", ["start", "put", "put.0", "put.9.1", "elect.0.1", "put.0.1,get.0.1", "put.0.1.0.0"])
 def test_an_order_of_no_row_is_refused(process, order):
     with pytest.raises(UsageError, match="not an order of the search of lab 12-kv"):

@@ -23,6 +23,7 @@ def test_each_subject_of_the_table_has_a_function() -> None:
     assert set(SUBJECT) == set(SUBJECTS)
 
 
+@pytest.mark.fast
 def test_each_example_of_the_table_can_be_evaluated() -> None:
     """In any cluster the answer is True, False or None, never an exception."""
 

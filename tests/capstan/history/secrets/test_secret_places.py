@@ -92,6 +92,7 @@ def test_a_password_is_found_in_each_place_of_the_schema():
     assert [path for path, value in PLACES if Secrets(with_value(path, value)).in_text(MARK) == MARK] == []
 
 
+@pytest.mark.fast(step=60)
 @pytest.mark.parametrize("step", [pytest.param(60, marks=pytest.mark.slow), pytest.param(1, marks=pytest.mark.soak)])
 def test_no_remark_on_a_file_quotes_a_password(step, tmp_path, capsys):
     leaks, masked = [], 0

@@ -38,6 +38,7 @@ def test_changes_of_a_host_are_in_the_order_of_time() -> None:
     assert (host.machine, host.component, host.member) == ("master-0", "store", True)
 
 
+@pytest.mark.fast
 def test_roles_in_the_store_and_elections_by_lease_are_separate() -> None:
     host = host_timelines(
         run(
@@ -54,6 +55,7 @@ def test_roles_in_the_store_and_elections_by_lease_are_separate() -> None:
     assert host.notes == [(3.0, "disk-failed", {"error": "EIO"})]
 
 
+@pytest.mark.fast
 def test_every_term_has_its_leader() -> None:
     found = leaders_by_term(host_timelines(store_run()))
     assert [term for term, _, _ in found] == sorted({term for term, _, _ in found})
@@ -86,6 +88,7 @@ def strike(**more: object) -> InjectedFault:
     return InjectedFault("s1", "partition", "cut", "f:3", 1.0, 2.0, **values)  # type: ignore[arg-type]
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("given", "text"),
     [
