@@ -52,6 +52,18 @@ def load(name: str) -> object:
         return getattr(importlib.import_module(PLACES[name]), name)
 
 
+class _WindowsFinder:
+    """Refuses the tools as `cluster` refuses its parts. The pytest plugin has to load, for a project's other tests."""
+
+    def find_spec(self, name: str, path: object, target: object = None) -> None:
+        if name.startswith("capstan.") and not name.startswith("capstan._"):
+            importlib.import_module("cluster.base.windows").refuse()
+
+
+if sys.platform == "win32":
+    sys.meta_path.insert(0, _WindowsFinder())
+
+
 def check_names() -> None:
     """Raises ImportError if a module of the user's project hides one of Capstan's packages."""
     root = Path(__file__).resolve().parents[1]

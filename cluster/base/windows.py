@@ -7,9 +7,8 @@ import sys
 from types import TracebackType
 
 REFUSAL = "Capstan does not run on Windows itself; install and run it in WSL2, which `wsl --install` sets up"
-_ALLOWED = ("capstan._", "cluster.base.compiled.")
-"""A project that has Capstan among its requirements has to install on Windows, and to run its other tests there. So
-the pytest plugin and the build backend can be imported."""
+_BUILD_BACKEND = "cluster.base.compiled."
+"""pip has to install a project that has Capstan among its requirements, also on Windows."""
 
 
 def refuse() -> None:
@@ -19,14 +18,14 @@ def refuse() -> None:
 
 
 def refuse_submodules() -> None:
-    """Makes further imports from `capstan` and `cluster` fail as `refuse` does."""
+    """Makes further imports from `cluster` fail as `refuse` does, but for the build backend."""
     if sys.platform == "win32":
         sys.meta_path.insert(0, _Finder())
 
 
 class _Finder:
     def find_spec(self, name: str, path: object, target: object = None) -> None:
-        if name.startswith(("capstan.", "cluster.")) and not name.startswith(_ALLOWED):
+        if name.startswith("cluster.") and not name.startswith(_BUILD_BACKEND):
             raise _refusal()
 
 

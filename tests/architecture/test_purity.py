@@ -38,7 +38,7 @@ PROGRAMS = (
     "capstan/course/labs/process/guards.py",
     "capstan/campaign/worker.py",
     "capstan/execution/user_programs/user_function.py",
-    "capstan/workloads/clients/",
+    "capstan/workloads/own/clients/",
     "cluster/proc/sandbox/launch.py",
     "cluster/supervisor/fork_server.py",
     "cluster/bus/zeromq/network_state.py",  # ends a host's process whose supervisor is gone

@@ -8,8 +8,8 @@ from contextlib import suppress
 
 import pytest
 
-from capstan.workloads.clients import etcd_client
-from capstan.workloads.clients.protocol import Failed
+from capstan.workloads.own.clients import etcd_client
+from capstan.workloads.own.clients.protocol import Failed
 from tests.proc.etcd_servers import servers
 from tests.proc.harness import PATIENCE, until
 

@@ -13,9 +13,9 @@ from contextlib import suppress
 import psycopg
 import pytest
 
-from capstan.workloads.clients import postgres_client
-from capstan.workloads.clients.postgres_client import PostgresClient
-from capstan.workloads.clients.protocol import Failed
+from capstan.workloads.own.clients import postgres_client
+from capstan.workloads.own.clients.postgres_client import PostgresClient
+from capstan.workloads.own.clients.protocol import Failed
 from tests.debian_images import _postgres_home
 from tests.proc.harness import PATIENCE, until
 from tests.subnets import free_ports

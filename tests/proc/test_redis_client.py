@@ -10,14 +10,14 @@ from unittest.mock import ANY
 import pytest
 import redis
 
-from capstan.workloads.clients import redis_client
+from capstan.workloads.own.clients import redis_client
 from tests import debian_images
 from tests.proc.harness import PATIENCE, until
 from tests.subnets import free_ports
 
 pytestmark = pytest.mark.proc
 
-PROGRAM = [sys.executable, "-m", "capstan.workloads.clients.redis_client"]
+PROGRAM = [sys.executable, "-m", "capstan.workloads.own.clients.redis_client"]
 WRITES = (("write", 1), ("cas", [None, 1]), ("txn", [["r", "l", None], ["append", "l", 1]]))
 
 

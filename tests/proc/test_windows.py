@@ -96,7 +96,7 @@ def test_an_old_python_can_read_the_sentence():
     "words",
     [
         ("-m", "bench"),
-        ("-m", "cluster.proc"),
+        ("-m", "cluster.proc.spawned"),
         ("-c", "from capstan import Cluster"),
         ("-c", "from capstan.testing.fixture import Cluster"),
         ("-c", "from cluster.labs.raft import *"),

@@ -51,8 +51,7 @@ def test_the_source_emits_exactly_the_marks_of_the_catalogue(sources):
 
 
 def test_marks_of_plans_name_reasons_and_controllers_that_exist(sources):
-    folder = "cluster/controllers/"
-    text = "".join(each for path, each in sources.items() if path.startswith(folder) and path != f"{folder}marks.py")
+    text = "".join(each for path, each in sources.items() if "/controllers/" in path and "/marks.py" not in path)
     assert [word for word in (*MARK_OF_REASON, *MARK_OF_DELETION) if f'"{word}"' not in text] == []
 
 

@@ -16,7 +16,7 @@ from typing import Any
 import psycopg
 from psycopg.conninfo import conninfo_to_dict
 
-from capstan.workloads.clients.protocol import ACCOUNTS, READS, TIMEOUT, Client, Failed, serve
+from capstan.workloads.own.clients.protocol import ACCOUNTS, READS, TIMEOUT, Client, Failed, serve
 
 Connection = psycopg.Connection[tuple[Any, ...]]
 

@@ -13,7 +13,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from capstan.workloads.clients.protocol import ACCOUNTS, READS, TIMEOUT, Client, Failed, serve
+from capstan.workloads.own.clients.protocol import ACCOUNTS, READS, TIMEOUT, Client, Failed, serve
 
 WAIT = 0.8 * TIMEOUT
 """Seconds to wait for the server. A timeout that this process reports itself saves the start of a new one."""

@@ -16,7 +16,7 @@ from etcd3gw.client import Etcd3Client
 from etcd3gw.exceptions import Etcd3Exception
 from urllib3.exceptions import ConnectTimeoutError
 
-from capstan.workloads.clients.protocol import NUMBER, READS, TIMEOUT, Client, Failed, serve
+from capstan.workloads.own.clients.protocol import NUMBER, READS, TIMEOUT, Client, Failed, serve
 
 PREFIX = "/capstan/"
 PATIENCE = 0.8
