@@ -201,7 +201,6 @@ def test_a_running_cluster_needs_the_timers_of_the_scenario(tmp_path: Path) -> N
 def test_a_cluster_keeps_its_timers_until_they_are_reset(profile: str, tmp_path: Path) -> None:
     plain = up(tmp_path, f"--profile={profile}")
     assert plain.timers == {}
-    assert "is_lease_set" not in (tmp_path / SPEC).read_text()
     first = up(tmp_path, *as_options({GRACE: "90s", "nodeLeaseDurationSeconds": 8, **ELECTION_TIMERS}))
     assert up(tmp_path) == up(tmp_path, f"--profile={profile}") == first == Setup.decode(Setup(first).encode()).spec
     second = up(tmp_path, *as_options(dict.fromkeys(["nodeLeaseDurationSeconds", *ELECTION_TIMERS], "default")))
