@@ -29,7 +29,7 @@ def test_each_command_is_still_accepted(pages):
 
 
 def options_in(section):
-    return " ".join(re.findall(r"^- `(-[^`]*)`", section, re.M)).split()
+    return re.findall(r"--[\w-]+", " ".join(re.findall(r"^- `-[^`]*|^Options: .*", section, re.M)))
 
 
 def test_each_option_of_the_reference_is_still_accepted(pages):
