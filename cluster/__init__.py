@@ -34,7 +34,7 @@ Shared parts:
 from which many clusters are forked. Kubelets and proxies are in the package `nodes`, the key-value store is in `store`,
 and the tools that break and judge a cluster are in `capstan`.
 
-docs/contributing/architecture.md shows how a request and a fault pass through these folders, and
+docs/contributing/architecture.md shows how a partition and a DaemonSet pass through these folders, and
 tests/architecture/test_layers.py says which may import which.
 """
 

@@ -1,1 +1,1 @@
-"""What the benchmarks share and no earlier release offered: clients, images, Kubernetes as a peer, the table."""
+"""What the benchmarks share: clients, images, Kubernetes as a peer, the table."""

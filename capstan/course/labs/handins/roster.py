@@ -12,6 +12,7 @@ from itertools import islice
 from typing import Literal, NamedTuple
 
 from capstan.course.labs.handins.worksheet import IDENTIFIER, Worksheet, recognise
+from cluster.base.documents.encoding import wrapping
 from cluster.base.errors import UsageError
 
 _NAME = re.compile(r"student|(?!.*(first|last|user|login|group|team|sortable))(.* )?name")
@@ -222,6 +223,8 @@ class Roster:
 
 def parse_roster(text: str, place: str) -> Roster:
     """Reads a table whose header may stand below a title. Raises UsageError if it names no students."""
+    if text.lstrip().startswith("```"):
+        raise UsageError("is no table", place=place, remedy=wrapping(text))
     try:
         table = _table_in(re.sub(r"\Asep=.\r?\n", "", text))
     except csv.Error as error:

@@ -123,3 +123,8 @@ def test_damage_is_found_in_its_line(code, block, monkeypatch):
 def test_a_sample_that_is_no_time_is_refused_with_its_line(cell, tmp_path):
     with pytest.raises(UsageError, match=r"f\.txt:4: "):
         read(READERS["samples"], f"# RTT\n#0.7\n0.5 #SLOW\n{cell}\n".encode(), tmp_path)
+
+
+def test_a_roster_that_was_copied_with_its_fence_is_refused(tmp_path):
+    with pytest.raises(UsageError, match="```"):
+        read(READERS["roster"], b"```csv\nname;id\nAda;8\n```\n", tmp_path)
