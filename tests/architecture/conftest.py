@@ -4,6 +4,6 @@ from cluster.base.installation import PACKAGES
 from tests.architecture.source import read
 
 
-@pytest.fixture(scope="package")
+@pytest.fixture(scope="session")
 def modules():
     return read(*PACKAGES)
