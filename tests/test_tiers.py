@@ -92,7 +92,7 @@ def test_the_promises_are_in_make_test_and_no_shipped_scenario_waits_for_the_soa
         "the_three_experiments_print_what_the_readme_shows",
         *(f"own_manifests_give_what_the_readme_shows[{name}]" for name in ("cap", "daemonset", "shop")),
         "the_whole_page_works_without_kubectl",
-        "layers",
+        "each_folder_imports_only_lower_layers",
         *(f"{shipped}[0-{name}]" for name in scenarios.split()),
     }
     long = collected(ROOT, "--tier", "soak", *paths)

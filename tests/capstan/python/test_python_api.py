@@ -297,7 +297,7 @@ def test_ctrl_c_ends_the_call_although_the_world_has_dropped_the_first_cancellat
 
 
 def test_only_the_injector_calls_actions():
-    files = Path(capstan.__file__).parents[1].glob("cluster/**/*.py")
+    files = Path(capstan.__file__).parent.rglob("*.py")
     callers = [file.name for file in files if "ACTION_FUNCTIONS[" in file.read_text()]
     assert callers == ["injector.py"]
 

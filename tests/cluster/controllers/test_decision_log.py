@@ -113,7 +113,7 @@ def _rules_in(node):
 
 @pytest.mark.slow
 def test_the_controllers_use_exactly_the_rules_that_have_a_sentence():
-    trees = [ast.parse(path.read_text()) for path in Path(reasons.__file__).parent.glob("*.py")]
+    trees = [ast.parse(path.read_text()) for path in Path(reasons.__file__).parent.rglob("*.py")]
     assert {rule for tree in trees for node in ast.walk(tree) for rule in _rules_in(node)} == set(SENTENCES)
 
 
