@@ -1,6 +1,6 @@
 """The columns and rows that `capstan get` prints for objects of any kind. The client aligns them.
 
-They are those of `kubectl get`, except that a pod's STATUS shows a placeholder.
+They are those of `kubectl get`, except that a pod's STATUS shows a placeholder or an imitation.
 """
 
 from collections.abc import Sequence

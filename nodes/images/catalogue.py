@@ -29,6 +29,12 @@ class BuiltinImage:
     newest: str
     about: str
     owns: tuple[str, ...] = ()
+    is_addon: bool = False
+
+    @property
+    def is_imitation(self) -> bool:
+        """Whether its program plays the server of another project."""
+        return bool(self.port) and not self.is_addon
 
     def has_tag(self, tag: str) -> bool:
         match = _TAG.fullmatch(tag)
@@ -56,8 +62,10 @@ CATALOGUE: Mapping[str, BuiltinImage] = {
     "postgres": BuiltinImage(
         "postgres", 5432, "9", "18", "PostgreSQL's protocol, SQLite's SQL; /var/lib/postgresql/data", _POSTGRES
     ),
-    "kube-dns": BuiltinImage("kube_dns", 53, "1", "1", "the name server of the cluster"),
-    "kube-ingress": BuiltinImage("kube_ingress", 80, "1", "1", "the controller for Ingresses and Gateways"),
+    "kube-dns": BuiltinImage("kube_dns", 53, "1", "1", "the name server of the cluster", is_addon=True),
+    "kube-ingress": BuiltinImage(
+        "kube_ingress", 80, "1", "1", "the controller for Ingresses and Gateways", is_addon=True
+    ),
     "hello-world": BuiltinImage("hello", 0, "1", "1", "prints a greeting and ends"),
     "busybox": BuiltinImage("", 0, "1.24", "1.38", _SHELL),
     "alpine": BuiltinImage("", 0, "3.1", "3.24", _SHELL),

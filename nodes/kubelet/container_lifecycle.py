@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Literal, Protocol
 
 from cluster.api import meta, quantity
-from cluster.api.placeholders import GUESS_ID, PLACEHOLDER_ID
+from cluster.api.placeholders import GUESS_ID, IMITATION, NOT_PULLED, PLACEHOLDER_ID
 from cluster.api.pod_limits import limits_of
 from cluster.api.variables import expand
 from cluster.base.errors import StatusError
@@ -24,6 +24,7 @@ from nodes.kubelet.pod_dns import hostname_environment, resolver_environment
 from nodes.kubelet.podstate import LEAST_GRACE
 from nodes.kubelet.probes import with_address
 from nodes.kubelet.storage.volumes import image_sources, mounts_of, volumes_of, with_read_only_claims
+from nodes.runtime.absent_image import imitation_warning
 from nodes.runtime.interface import IDLE_IMAGE, Container, ContainerKey, ContainerSpec, RuntimeFailure, Volume
 
 CONFIG_ERROR = "CreateContainerConfigError"
@@ -69,6 +70,8 @@ async def start_container(
         context.emit(pod, "Warning", "Failed", f"Error: {started.message}")
         return started
     context.emit(pod, "Normal", "Started", f"Started container {name}")
+    if imitation := imitation_warning(started.image, started.image_id):
+        context.emit(pod, "Warning", IMITATION, imitation)
     if started.image_id.startswith(GUESS_ID) and started.message:
         context.emit(pod, "Warning", "SimulatorGuess", started.message)
     elif started.state == "running" and started.message:
@@ -92,7 +95,9 @@ async def _pull(context: KubeletContext, pod: Object, image: str, policy: str | 
         if failure.reason == "ErrImagePull":
             context.emit(pod, "Normal", "BackOff", f'Back-off pulling image "{image}"')
         raise
-    if pulled.present:
+    if pulled.is_stand_in:
+        context.emit(pod, "Normal", NOT_PULLED, f'Image "{image}" is not downloaded, and Capstan stands in for it')
+    elif pulled.present:
         context.emit(pod, "Normal", "Pulled", f'Container image "{image}" already present on machine')
     else:
         context.emit(pod, "Normal", "Pulled", f'Successfully pulled image "{image}". Image size: {pulled.size} bytes.')

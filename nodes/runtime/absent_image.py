@@ -1,5 +1,7 @@
 """The messages for a container that runs without its real image."""
 
+from cluster.api.placeholders import IMITATION_ID
+from nodes.images.catalogue import CATALOGUE
 from nodes.images.entry_point import is_absent
 
 
@@ -10,6 +12,15 @@ def how_to_load(image: str) -> str:
 def absent_warning(image: str, what_runs: str) -> str:
     """Returns the text of the Event ImageAbsent, or "" if a built-in image stands for this one."""
     return f'image "{image}" is absent, so {what_runs}; {how_to_load(image)}' if is_absent(image) else ""
+
+
+def imitation_warning(image: str, image_id: str) -> str:
+    """Returns the text of the Event Imitation, or "" if no imitation runs in a container with this imageID."""
+    if not image_id.startswith(IMITATION_ID):
+        return ""
+    name, _, built = image_id.removeprefix(IMITATION_ID).partition("@")
+    remedy = "to run the real one, pull the image in your FROM and build again" if built else how_to_load(image)
+    return f'a small imitation of {name} runs for the image "{image}" ({CATALOGUE[name].about}); {remedy}'
 
 
 def why_not_found(image: str) -> str:

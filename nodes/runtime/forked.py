@@ -157,16 +157,17 @@ class ForkedRuntime(ABC):
     async def pull(self, image: str, policy: str = "IfNotPresent", secrets: tuple[bytes, ...] = ()) -> Image:
         if not short_name(image):
             raise RuntimeFailure("InvalidImageName", f"couldn't parse image name {image!r}")
-        await self._built.download(image, policy, secrets)
+        is_downloaded = await self._built.download(image, policy, secrets)
         built = self._built.find(image)
         stands_in = built is None and is_absent(image)  # it may have been built since
         present = policy != "Always" and (built is not None or image in self._images)
         present = present and not self._built.is_outdated(image)
         if not present or stands_in:
             built = await asyncio.to_thread(self._built.pull, image, policy)
-            present = present and built is None
         self._images[image] = built.config.size if built else 0
-        return Image(built.id if built else image_id(image), self._images[image], present)
+        if built is None:
+            return Image(image_id(image), is_stand_in=True)
+        return Image(built.id, built.config.size, present=not is_downloaded)
 
     def images(self) -> list[tuple[str, int]]:
         return sorted(self._images.items())

@@ -108,20 +108,23 @@ class NodeImages:
             return f'image "{image}" was not loaded, so the built-in one runs{hint}'
         return warning + hint
 
-    async def download(self, image: str, policy: str, secrets: Sequence[bytes]) -> None:
-        """Asks the image's remote registry, if `up --pull-images` and the policy say so. Raises RuntimeFailure."""
+    async def download(self, image: str, policy: str, secrets: Sequence[bytes]) -> bool:
+        """Asks the image's remote registry, if `up --pull-images` and the policy say so, and returns whether it has.
+        Raises RuntimeFailure."""
         reference = reference_of(image)
         if reference is None or not self._needs_download(reference, policy):
-            return
+            return False
         from nodes.images.pull import pull
 
         # One at a time, as Kubernetes does by default: waiting pulls would take all of the kubelet's threads.
         async with self._downloading:
-            if self._needs_download(reference, policy):
-                try:
-                    await asyncio.to_thread(pull, Registry(self._source.registry), reference, secrets=secrets)
-                except UsageError as error:
-                    raise pull_failure(image, f"{error}{self._source.hint(image)}") from error
+            if not self._needs_download(reference, policy):
+                return False
+            try:
+                await asyncio.to_thread(pull, Registry(self._source.registry), reference, secrets=secrets)
+            except UsageError as error:
+                raise pull_failure(image, f"{error}{self._source.hint(image)}") from error
+        return True
 
     def _needs_download(self, reference: Reference, policy: str) -> bool:
         source = self._source

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from cluster.api.placeholders import BUILTIN_ID, PLACEHOLDER_ID
+from cluster.api.placeholders import BUILTIN_ID, IMITATION_ID, PLACEHOLDER_ID
 from nodes.images.catalogue import CATALOGUE
 from nodes.images.entry_point import SERVER_COMMANDS, entry_point, short_name
 from nodes.images.registry import StoredImage
@@ -35,11 +35,13 @@ PLACEHOLDER = f"{PROGRAMS}.placeholder:main"
 
 @dataclass(frozen=True, slots=True)
 class ImageProgram:
-    """What to start: `builtin` ("module:function"), or else the command `argv`. `warning`: for an Event."""
+    """What to start: `builtin` ("module:function"), or else the command `argv`. `warning`: for an Event.
+    `imitated`: the built-in image whose program plays a real server."""
 
     argv: tuple[str, ...]
     builtin: str = ""
     warning: str = ""
+    imitated: str = ""
 
 
 def image_id(image: str) -> str:
@@ -51,6 +53,8 @@ def id_of_running(image: str, built: StoredImage | None, chosen: ImageProgram) -
     """Returns the image id in the status of a container that runs `chosen`."""
     if chosen.builtin == PLACEHOLDER:
         return PLACEHOLDER_ID + short_name(image)
+    if chosen.imitated:
+        return IMITATION_ID + chosen.imitated + (f"@{built.id}" if built else "")
     return built.id if built else image_id(image)
 
 
@@ -59,7 +63,8 @@ def program(image: str, command: Sequence[str], args: Sequence[str]) -> ImagePro
     entry = entry_point(image, command, args)
     if entry.kind == "built-in":
         warning = absent_warning(image, "a small built-in program stands in for it")
-        return ImageProgram(entry.argv, BUILTINS[entry.image], warning)
+        imitated = entry.image if CATALOGUE[entry.image].is_imitation else ""
+        return ImageProgram(entry.argv, BUILTINS[entry.image], warning, imitated)
     if entry.kind == "command":
         return ImageProgram(entry.argv, warning=absent_warning(image, "the container runs a command of this machine"))
     warning = (
@@ -85,5 +90,5 @@ def built_program(image: StoredImage, command: Sequence[str], args: Sequence[str
         return chosen
     seconds = f"{config.start_seconds:f}"
     if chosen.builtin:
-        return ImageProgram((seconds, chosen.builtin, *chosen.argv), f"{PROGRAMS}.slow_start:main", chosen.warning)
+        return replace(chosen, argv=(seconds, chosen.builtin, *chosen.argv), builtin=f"{PROGRAMS}.slow_start:main")
     return ImageProgram(("/bin/sh", "-c", f'/bin/sleep {seconds}; exec "$@"', "sh", *chosen.argv))

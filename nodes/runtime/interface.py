@@ -172,11 +172,12 @@ def lost(container: Container) -> Container:
 
 @dataclass(frozen=True, slots=True)
 class Image:
-    """A pulled image. `present`: it was there already."""
+    """A pulled image. `present`: nothing was downloaded. `is_stand_in`: the node does not have its files."""
 
     id: str
     size: int = 0
     present: bool = True
+    is_stand_in: bool = False
 
 
 @dataclass(frozen=True, slots=True)

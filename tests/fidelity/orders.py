@@ -6,6 +6,7 @@ A story has the time of each milestone of one pod, in seconds after the first ch
 from itertools import permutations
 
 from cluster.api import meta, views
+from cluster.api.placeholders import NOT_PULLED
 
 _REASONS = ("Scheduled", "Pulled", "Created", "Started", "Killing", "BackOff", "SuccessfulAttachVolume")
 """The Events that are compared. Whether a probe fails before a program listens is a matter of milliseconds."""
@@ -41,10 +42,11 @@ def _milestones(event, app):
         for endpoint in obj.get("endpoints") or ():
             state = "ready" if endpoint["conditions"].get("ready") else "not ready"
             yield endpoint["targetRef"]["uid"], {f"endpoint {state}"}
-    if event.kind == "Event" and event.type != "DELETED" and obj.get("reason") in _REASONS:
+    reason = "Pulled" if obj.get("reason") == NOT_PULLED else obj.get("reason")
+    if event.kind == "Event" and event.type != "DELETED" and reason in _REASONS:
         about = obj["involvedObject"]
         if about["kind"] == "Pod" and about["name"].startswith(f"{app}-"):
-            yield about["uid"], {f"Event {obj['reason']}"}
+            yield about["uid"], {f"Event {reason}"}
 
 
 def _of_pod(pod, change):

@@ -13,6 +13,7 @@ from tests.lanes import ROOT
 from tests.proc.harness import PATIENCE, until
 
 VARYING = (
+    ("Running:Imitation", "Running"),  # as kubectl shows it, and where pods are simulated
     (r"/\S*/\.capstan/", "FOLDER/"),
     (r"\b\d+(\.\d+){3}\b", "IP"),
     (r"\b(\d+m)?\d+(\.\d+)? ?(ms|s|m)\b", "TIME"),

@@ -12,6 +12,7 @@ from capstan.report.explanation.scope import SYSTEM, Scope
 from capstan.report.explanation.section import Excerpt
 from cluster.api import meta, views
 from cluster.api.core.printers import pod_status
+from cluster.api.placeholders import IMITATION
 from cluster.api.pod_health import container_statuses, is_well, restarts
 from cluster.base.wording import counted
 
@@ -125,6 +126,8 @@ def warnings(run: Run, since: float, until: float, groups: Sequence[Replicas], s
         if seen.kind != "Event" or seen.type == "DELETED" or not since <= seen.time <= until:
             continue
         if event.get("type") != "Warning" or event.get("reason") in EVENTS:  # the verdict names stand-ins itself
+            continue
+        if event.get("reason") == IMITATION:  # healthy pods have it too
             continue
         about = event.get("involvedObject") or {}
         kind, place = about.get("kind", ""), meta.key_of({"metadata": about})

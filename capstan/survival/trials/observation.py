@@ -12,6 +12,7 @@ from capstan.history.run import Contact, InjectedFault, ObjectEvent, Run
 from capstan.survival.application.model import Ref
 from capstan.survival.trials.partition_record import PartitionRecord, partition_in
 from cluster.api import meta, views
+from cluster.api.placeholders import NOT_PULLED
 
 JUDGE = "your judge"
 """The name of the user's own command, as a workload and as a column of the table. No Service can have it."""
@@ -253,7 +254,7 @@ def _pods(run: Run) -> dict[str, PodLife]:
         elif event.kind == "Event" and (pod := pods.get(event.object["involvedObject"].get("uid", ""))):
             if event.object.get("reason") == "Killing":
                 pod.killed.append(event.time)
-            elif event.object.get("reason") == "Pulled":
+            elif event.object.get("reason") in ("Pulled", NOT_PULLED):
                 pod.mounted = min(pod.mounted, event.time)
     return pods
 

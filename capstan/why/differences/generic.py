@@ -16,6 +16,7 @@ from capstan.why.states.objects import object_state
 from capstan.why.words import title
 from cluster.api import meta, views
 from cluster.api.kinds import KINDS
+from cluster.api.placeholders import IMITATION
 from cluster.base.wording import counted, listed
 
 _GOOD = ("Ready", "Available", "Accepted", "Programmed", "Established", "Synced", "Healthy", "Reconciled", "Succeeded")
@@ -88,7 +89,7 @@ def warnings(inquiry: Inquiry, obj: Object) -> list[Part]:
         events = sorted(inquiry.objects.list("Event"), key=meta.revision_of)
         inquiry.memory["events"] = {(each.get("involvedObject") or {}).get("uid"): each for each in events}
     event = inquiry.memory["events"].get(meta.uid_of(obj))
-    if event is None or event.get("type") != "Warning":
+    if event is None or event.get("type") != "Warning" or event.get("reason") == IMITATION:
         return []
     source = (event.get("source") or {}).get("component") or event.get("reportingComponent") or "its controller"
     facts = {"reason": event.get("reason"), "message": str(event.get("message"))[:_MESSAGE_LENGTH]}

@@ -30,6 +30,8 @@ OPTIONS = (
     *("ssl-redirect", "proxy-read-timeout", "proxy-next-upstream-tries"),
 )
 TO_HTTPS = {"requestRedirect": {"scheme": "https", "statusCode": 308}}
+_USUAL_TRIES = 3
+"""As in ingress-nginx, where a request that fails at one pod goes to the next."""
 _FLAGS = ("canary", "use-regex", "ssl-redirect")
 _TRUE, _FALSE = ("1", "t", "T", "true", "True", "TRUE"), ("0", "f", "F", "false", "False", "FALSE")
 _OTHER_CONTROLLERS = re.compile(
@@ -127,7 +129,7 @@ class _Builder:
 def _locations(ingress: Object, options: Mapping[str, str]) -> Iterator[tuple[_Key, Location]]:
     """Raises ValueError for a malformed annotation or regular expression."""
     spec, namespace = ingress["spec"], meta.namespace_of(ingress)
-    tries = _number(options, "proxy-next-upstream-tries", 1, 10)
+    tries = _number(options, "proxy-next-upstream-tries", _USUAL_TRIES, 10)
     policy = Policy(try_timeout=_number(options, "proxy-read-timeout", 60, 86_400), retries=max(0, tries - 1))
     base = Rule(f"ingress/{meta.key_of(ingress)}", "", Match(FALLBACK), one_label=True, policy=policy)
     target = options.get("rewrite-target", "")

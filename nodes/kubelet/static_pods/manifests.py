@@ -20,12 +20,13 @@ class _Program(NamedTuple):
     port: int
     requests: Mapping[str, str]
     liveness_path: str = "/livez"
+    startup_path: str = ""
     has_readiness: bool = True
     code_at_sigterm: int = 0
 
 
 _PROGRAMS = {
-    "store": _Program(2381, {"cpu": "100m", "memory": "100Mi"}),
+    "store": _Program(2381, {"cpu": "100m", "memory": "100Mi"}, startup_path="/readyz"),
     "apiserver": _Program(6443, {"cpu": "250m"}),
     "controller-manager": _Program(10257, {"cpu": "200m"}, "/healthz", has_readiness=False, code_at_sigterm=2),
     "scheduler": _Program(10259, {"cpu": "100m"}),
@@ -59,7 +60,7 @@ def _container(name: str, program: _Program) -> Object:
         "name": name,
         "image": f"capstan/{name}:{RELEASE}",
         "resources": {"requests": dict(program.requests)},
-        "startupProbe": probe(program.liveness_path, 24, 10, 10),
+        "startupProbe": probe(program.startup_path or program.liveness_path, 24, 10, 10),
         "livenessProbe": probe(program.liveness_path, 8, 10, 10),
     }
     if program.has_readiness:

@@ -214,13 +214,12 @@ class SimulatedRuntime:
         if behaviour.missing:
             await asyncio.sleep(behaviour.pull)
             raise RuntimeFailure("ErrImagePull", f"image {image!r} does not exist (simulated)")
-        present = image in self._images
-        if not present:
+        if image not in self._images:
             await asyncio.sleep(behaviour.pull)
             if stated_row(self._stages, image) is None and self._source.resolve(image, policy) is not None:
                 self._own_images.add(image)
             self._images[image] = behaviour.size
-        return Image(image_id(image), behaviour.size, present)
+        return Image(image_id(image), behaviour.size, is_stand_in=True)
 
     async def start(self, spec: ContainerSpec) -> Container:
         from nodes.container_model.manifest import Manifest

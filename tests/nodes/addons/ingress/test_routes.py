@@ -80,6 +80,12 @@ def test_a_canary_gets_its_share(lesson, host, share):
     assert counts["default/green"] / 3000 == pytest.approx(share, abs=0.02)
 
 
+@pytest.mark.parametrize(("options", "tries"), [({}, 3), ({"proxy_next_upstream_tries": "1"}, 1)])
+def test_a_request_gets_as_many_tries_as_from_ingress_nginx(options, tries):
+    routes = routes_of(ingress("a", "a.test", "/", **options))
+    assert routes.find(Request("a.test", "/")).policy.retries == tries - 1
+
+
 def test_a_path_is_rewritten_with_its_groups():
     routes = routes_of(ingress("a", "", "/api(/|$)(.*)", rewrite_target="/$2"))
     assert [routes.find(Request("", path)).new_target(path, "") for path in ("/api", "/api/v1/x")] == ["/", "/v1/x"]
