@@ -46,7 +46,7 @@ LONG, LONGEST = 1000, 10_000
 EVENTUAL = """
 capstan: 1
 name: not-linearizable
-cluster: {only: store, engine: eventual}
+cluster: {profile: fast, only: store, engine: eventual}
 workload: {type: register, clients: 3, rate: 6, keys: 1}
 timeline:
 - {partition: {shape: halves}, at: 500ms, for: 1s}

@@ -7,6 +7,7 @@ teaches: |
   running, and when the line is back the nodes have only been NotReady for a while. Nodes are not all found silent at the
   same moment, so the first may have the NoExecute taint for a few seconds. Only pods with a shorter toleration are evicted.
 cluster:
+  profile: fast
   masters: 3
   workers: 4
   zones: [a, b]

@@ -6,6 +6,7 @@ teaches: |
   failure repeats what has happened; one that takes it for a success misses what has not. Only reading again and comparing
   helps. Here one apiserver answers a third of the writes like that, and carries out half of those.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [deployment-spread.yaml]

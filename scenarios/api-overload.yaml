@@ -6,6 +6,7 @@ teaches: |
   those that wait a little longer each time, with jitter, get through. Half of all writes of pods are turned away here for a
   while; the rollout takes longer, and nothing is done twice or forgotten.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [deployment-spread.yaml]

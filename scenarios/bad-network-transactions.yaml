@@ -7,6 +7,7 @@ teaches: |
   contents of the lists give an order of the transactions, and a cycle in it is a contradiction (Elle, Kingsbury and Alvaro
   2020).
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

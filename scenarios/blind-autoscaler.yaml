@@ -7,6 +7,7 @@ teaches: |
   busy, and to grow as idle. Here they turn 20 % into 60 %, and the workload keeps its size. When the samples are back it
   shrinks, after the time for which the highest recommendation counts.
 cluster:
+  profile: fast
   masters: 3
   workers: 4
   objects: [deployment-idle.yaml]

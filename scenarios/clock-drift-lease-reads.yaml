@@ -7,6 +7,7 @@ teaches: |
   the others count their election timeout, and goes on answering while a new leader is taking writes. Stale reads, by the book:
   what a lease saves is paid for in trust in clocks. Linearizable reads, which ask a majority, do not mind.
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

@@ -7,6 +7,7 @@ teaches: |
   matter: the lease is counted on a clock that only measures durations. Then the leader is cut off right after its clock was
   set back, the moment at which a lease counted in wall time would seem to last for ever (Raft thesis 6.4.1).
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

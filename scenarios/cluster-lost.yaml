@@ -7,6 +7,7 @@ teaches: |
   to the other member. Each step has a timer, so the outage can be predicted from the settings, and the check compares each step
   with its prediction. Until the last step only half of the replicas run, while the hub still shows the last status of the dead half.
 cluster:
+  profile: fast
   masters: 1
   members: {east: {workers: 1}, west: {workers: 1}}
   failover: true

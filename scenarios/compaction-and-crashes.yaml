@@ -6,6 +6,7 @@ teaches: |
   Here it happens every few dozen entries, while members crash and clients put, delete, read and compare over ranges. Each
   answer carries the revision of the whole key space, and all answers must fit one history.
 cluster:
+  profile: fast
   only: store
   masters: 3
   options: {snapshotEntries: 40, retainEntries: 5, walSegmentBytes: 8192, keepRevisions: 100}

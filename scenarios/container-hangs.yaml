@@ -6,6 +6,7 @@ teaches: |
   Service, and nothing more happens: the Deployment still has all its replicas. Only a liveness probe gets the container killed
   and started again. A container that cannot start at all is not replaced either; its pod waits on the same node.
 cluster:
+  profile: fast
   masters: 1
   workers: 2
   objects: [deployment-probes.yaml]

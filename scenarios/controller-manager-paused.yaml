@@ -8,6 +8,7 @@ teaches: |
   random names, so Capstan's manager also checks before each write that its time as the leader has not run out.
   Kubernetes' own manager lacks that check, and so does Capstan's with the profile `kubernetes`.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [deployment-spread.yaml]

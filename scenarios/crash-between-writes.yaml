@@ -6,6 +6,7 @@ teaches: |
   calls it intermediate state. Its successor must find what was begun by looking, not by remembering: a Deployment whose
   ReplicaSet exists but whose pods are half there is finished, not begun anew, and nothing is made twice.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
 steadyState:

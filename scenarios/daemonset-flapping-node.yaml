@@ -7,6 +7,7 @@ teaches: |
   others). There is one pod per node, never two, however often the node comes back; a controller that counted only what it
   can reach would make another one. Other pods tolerate a lost node for only one second here, so each cut would evict them.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   dns: false

@@ -6,6 +6,7 @@ teaches: |
   once: the second one meets a pod that has a node, and is refused. Were it last-writer-wins, the pod would move on paper while
   its containers stay where they are.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
 steadyState:

@@ -7,6 +7,7 @@ teaches: |
   random, while a follower crashes. Capstan's store holds. With `--store etcd`, etcd 3.4.23 shows two published bugs, neither of
   which needs the crash: a watch loses a delete (etcd issue 19179), and a refused write takes effect on all members but one (18667).
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

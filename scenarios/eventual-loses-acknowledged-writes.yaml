@@ -7,6 +7,7 @@ teaches: |
   43 seconds of that in October 2018 and needed a day to repair it. The price of availability is listed here, write by
   write.
 cluster:
+  profile: fast
   only: store
   masters: 3
   engine: eventual

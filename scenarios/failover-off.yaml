@@ -7,6 +7,7 @@ teaches: |
   and the hub's Deployment still counts them as ready, because that was their last status. This default never runs anything twice.
   Add `failover: true` to the cluster, and you have cluster-lost.
 cluster:
+  profile: fast
   masters: 1
   members: {east: {workers: 1}, west: {workers: 1}}
   objects: [federation-web.yaml]

@@ -6,6 +6,7 @@ teaches: |
   elect a leader with room, and once there is room again the member comes back with what it had. A member that continued in
   memory would break its promises at the next restart.
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

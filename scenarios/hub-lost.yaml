@@ -6,6 +6,7 @@ teaches: |
   running with its own controllers. The dangerous moment is the hub's return: it finds Leases that were not renewed
   for a long time, and would evict healthy members if it counted its own absence against them. So its timers begin anew.
 cluster:
+  profile: fast
   masters: 1
   members: {east: {workers: 1, mode: pull}, west: {workers: 1}}
   failover: true

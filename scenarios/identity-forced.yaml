@@ -6,6 +6,7 @@ teaches: |
   the container runs on, and a second web-0 starts elsewhere: two pods with one name, one volume, one place in a quorum. The
   documentation says not to do it unless one knows that the node is dead, and this is why. The check names both, with times.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [pod-web-0.yaml]

@@ -7,6 +7,7 @@ teaches: |
   (Kubernetes issues 72226, 74689). That is no fault of the controller but CAP in miniature: the name is kept consistent,
   and the service is not available. When the network heals, the kubelet ends the old pod, and the new one may start.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [pod-web-0.yaml]

@@ -7,6 +7,7 @@ teaches: |
   Failed it waits until the kubelet confirms the end: never two at a time, but the Job stands still for as long as the node is
   away (Kubernetes issue 134038). There is no third way without the machine's own word: choose what your work can bear.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   dns: false

@@ -6,6 +6,7 @@ teaches: |
   counts twice or never. Kubernetes splits it into three writes that its successor can tell apart: the uid goes into the status,
   the pod loses its finalizer, the uid becomes part of the counter. Each of them is killed here once after it was sent.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   dns: false

@@ -6,6 +6,7 @@ teaches: |
   them and take them for its own instead of starting others. If its boots are shorter than what a renewal of its Lease needs,
   the node is Unknown all the same, and its pods are evicted when the toleration is over.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [deployment-spread.yaml]

@@ -7,6 +7,7 @@ teaches: |
   stays Ready, and the forbidden requests are answered until the cut heals.
 worlds: [proc]
 cluster:
+  profile: fast
   masters: 1
   workers: 2
   objects:

@@ -6,6 +6,7 @@ teaches: |
   jumped, and its clients' requests are still in its queue. Raft lets it commit nothing: the first answer of the others
   tells it of the newer term. A read that it answered from its own memory would be stale, so it must ask a majority first.
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

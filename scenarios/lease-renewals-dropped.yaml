@@ -8,6 +8,7 @@ teaches: |
   are evicted. A failure detector sees messages, not health. Since the kubelet still receives everything, it ends its pods
   when they are deleted, and nothing stays Terminating, unlike on a node that is really gone.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [deployment-spread.yaml]

@@ -7,6 +7,7 @@ teaches: |
   the end must be patient; one that relies on the lease is safe. Here leaders are killed, paused and cut off while leases
   are granted, kept alive and left to expire.
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

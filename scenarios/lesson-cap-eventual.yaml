@@ -4,7 +4,9 @@ title: 'CAP 2: the same cut, eventually consistent'
 teaches: |
   This is the cut of lesson-cap, in a store whose members never wait for each other. Each side stays available. Its
   reads are stale, and after the healing the latest write replaces those of the other side.
+timerPhases: shared
 cluster:
+  profile: fast
   only: store
   engine: eventual
 timeline:

@@ -4,7 +4,9 @@ title: 'CAP 1: a cut in Raft'
 teaches: |
   While a cut lasts, a store cannot be both consistent and available on each side. Raft stays consistent, so the side
   without a majority gets no answers. lesson-cap-eventual has the same cut, and a store that chooses otherwise.
+timerPhases: shared
 cluster:
+  profile: fast
   only: store
   options: {show: true}
 timeline:

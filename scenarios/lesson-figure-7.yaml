@@ -5,7 +5,9 @@ teaches: |
   After a few crashes, followers can lack entries, have extra ones, or both. A member gets no vote from one whose log is
   more up to date. The winner never changes its own log, and makes all others equal to it.
 worlds: [sim]
+timerPhases: shared
 cluster:
+  profile: fast
   only: store
   masters: 7
   options:

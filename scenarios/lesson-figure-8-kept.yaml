@@ -5,7 +5,9 @@ teaches: |
   These are the faults of lesson-figure-8. A leader commits by counting only entries of its own term, so the entry that is
   overwritten was never committed, and no client was promised it.
 worlds: [sim]
+timerPhases: shared
 cluster:
+  profile: fast
   only: store
   masters: 5
   options:

@@ -5,7 +5,9 @@ teaches: |
   An entry of an earlier term is not safe just because a majority has it. Here the rule against counting such entries is
   switched off. A leader commits one, and the next leader overwrites it. lesson-figure-8-kept has the same faults with the rule.
 worlds: [sim]
+timerPhases: shared
 cluster:
+  profile: fast
   only: store
   masters: 5
   options:

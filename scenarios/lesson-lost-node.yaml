@@ -4,6 +4,8 @@ title: 'Kubernetes: a lost node'
 teaches: |
   Kubernetes cannot see a machine fail. It notices only that a Lease is no longer renewed, waits for a grace period and then
   for each pod's toleration, and only then replaces the pod. Here those times are Kubernetes' own, divided by 20.
+timerPhases: shared
+cluster: {profile: fast}
 steadyState:
 - store has a leader
 timeline:

@@ -7,7 +7,9 @@ teaches: |
 worlds: [sim]
 # With this seed, the timeout of store-1 ends first.
 seed: 0
+timerPhases: shared
 cluster:
+  profile: fast
   only: store
   options:
     show: true

@@ -5,7 +5,9 @@ teaches: |
   Each member has one vote in a term, so two candidates can both miss a majority. That term has no leader. Election
   timeouts are drawn at random, so one member usually begins the next term well before the others.
 worlds: [sim]
+timerPhases: shared
 cluster:
+  profile: fast
   only: store
   masters: 5
   options:

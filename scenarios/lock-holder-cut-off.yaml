@@ -8,6 +8,7 @@ teaches: |
   Here holders are cut off from the store again and again, and the store's leader is killed in between; at no moment may two
   clients believe that they hold the lock.
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

@@ -8,6 +8,7 @@ teaches: |
   sync, and nothing acknowledged may be missing afterwards (LazyFS; Jepsen's tests of etcd). In the sim a crash keeps a
   random part of what was not synced; real processes that are killed leave it to the kernel, which loses nothing.
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

@@ -8,6 +8,7 @@ teaches: |
   the kubelet starts it, and two pods of one name run: Kubernetes issue 59848, and the first pattern of Sieve (OSDI 2022),
   stale state. A client cannot recognize such a server; compare stale-apiserver, where it can.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects:

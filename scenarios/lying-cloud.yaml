@@ -6,6 +6,7 @@ teaches: |
   exists, the Node stays and a StatefulSet waits. When the cloud calls it gone, the Node is deleted and its pods are replaced.
   Here the machine still runs, so two pods have one name. Its kubelet registers the Node again only when it restarts.
 cluster:
+  profile: fast
   masters: 1
   workers: 3
   addons: [cloud]

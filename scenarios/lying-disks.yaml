@@ -7,6 +7,7 @@ teaches: |
   it is not so. When the disks of all members lie and lose power at once, what was acknowledged is gone, and no protocol can
   help. Compare lost-unsynced-writes, where the disks are honest. The checks find that something is missing.
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

@@ -6,6 +6,7 @@ teaches: |
   and controllers were on it, others take over when their Leases run out. What users see is a pause in what the cluster
   does, of about 17 s with Kubernetes' times. What it serves does not pause, since pods and Services need no master.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [deployment-spread.yaml]

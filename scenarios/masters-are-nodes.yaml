@@ -6,6 +6,7 @@ teaches: |
   three lost workers are three of seven, and their pods move to the last worker. In a managed cluster they would be three
   of four, and nothing would move: try `--vary cluster.masterNodes=true,false`.
 cluster:
+  profile: fast
   masters: 3
   workers: 4
   masterNodes: true

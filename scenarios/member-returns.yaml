@@ -7,6 +7,7 @@ teaches: |
   moves back by itself: the member is Ready and empty, and the whole application now depends on west. Here east pulls its Works
   with an agent, so the hub notices the cut by a Lease that is no longer renewed.
 cluster:
+  profile: fast
   masters: 1
   members: {east: {workers: 1, mode: pull}, west: {workers: 1}}
   failover: true

@@ -7,6 +7,7 @@ teaches: |
   votes. The leader itself may be removed, and hands over first. Jepsen's members nemesis found lost writes here in more
   than one store.
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

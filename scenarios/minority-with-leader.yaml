@@ -8,7 +8,9 @@ teaches: |
   are refused until the network heals. Consistency is kept, and one side pays for it with availability: CAP.
   Writes that the old leader has still appended are never committed, and the new leader overwrites them after the healing.
 seed: 3  # in the simulator, two writes then reach the old leader before it steps down
+timerPhases: shared
 cluster:
+  profile: fast
   only: store
   masters: 5
 workload:

@@ -7,6 +7,7 @@ teaches: |
   time, are not safe either: they look at a cache, and the cache is wrong. Here one apiserver leaves out a third of the
   changes of pods; its clients are cured only by a new list, as after a restart.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [deployment-spread.yaml]

@@ -6,6 +6,7 @@ teaches: |
   end that they asked for, and only then loses its power. Compare it with a node that is lost without warning: there the
   pods' successors come after detection and toleration, here before.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [deployment-spread.yaml]

@@ -8,6 +8,7 @@ teaches: |
   kubelet could confirm that they have ended, but their replacements run elsewhere, so the rollout completes without the
   node.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects:

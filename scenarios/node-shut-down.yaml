@@ -6,6 +6,7 @@ teaches: |
   pods, and ends those that it has, the critical ones last. Since they are reported as ended, their successors come without
   the grace period and the toleration that a power cut costs. The ended pods stay in the API until something deletes them.
 cluster:
+  profile: fast
   masters: 1
   workers: 3
   kubelet: {shutdownGracePeriod: 6s, shutdownGracePeriodCriticalPods: 2s}

@@ -7,6 +7,7 @@ teaches: |
   one; even its own write may be missing. Session guarantees (Terry and others 1994) are lost, and staleness measures how
   much. A client that needs them must stay with one member, or carry a revision along.
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

@@ -7,6 +7,7 @@ teaches: |
   its pods, and answers every request again as soon as the node is NotReady. The packed one answers nothing until its pods have
   been evicted and replaced, which takes more than five minutes with Kubernetes' default times.
 cluster:
+  profile: fast
   masters: 1
   workers: 3
   objects: [packed-and-spread.yaml]

@@ -7,6 +7,7 @@ teaches: |
   ever, since the side that lost the last election has no leader and starts the next one: this took down a control plane at
   Cloudflare in November 2020. PreVote asks first, and a member that has a leader says no (Raft thesis 9.6).
 cluster:
+  profile: fast
   only: store
   masters: 5
 workload:

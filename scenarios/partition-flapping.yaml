@@ -6,6 +6,7 @@ teaches: |
   depose a healthy leader. Here one random member is cut off for 150 ms out of every 400 ms, less than an election timeout
   and more than a heartbeat. With PreVote the others keep their leader, and clients hardly notice.
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

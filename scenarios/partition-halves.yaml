@@ -6,6 +6,7 @@ teaches: |
   reads even if their leader is among them. An even number of members buys nothing: of four, cut into two and two, neither
   side would go on. This is why clusters have odd numbers of members (Jepsen's partition-random-halves).
 cluster:
+  profile: fast
   only: store
   masters: 5
 workload:

@@ -7,6 +7,7 @@ teaches: |
   predecessor never learns of. Terms and the overlap of any two majorities keep one truth (Jepsen's majorities-ring; partial
   partitions in the field: Alfatafta and others, OSDI 2020).
 cluster:
+  profile: fast
   only: store
   masters: 5
 workload:

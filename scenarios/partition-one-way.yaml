@@ -7,6 +7,7 @@ teaches: |
   step down (check quorum, Raft thesis 6.2). Then its own messages are lost: the others elect a new leader, and the old one
   receives its messages and follows.
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

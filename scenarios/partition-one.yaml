@@ -6,6 +6,7 @@ teaches: |
   a follower is cut off only the clients beside it notice; when it is the leader, there is a new one after an election
   timeout. Clients of the lonely member are refused until it is back (Jepsen's partition-node).
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

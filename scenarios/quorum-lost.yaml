@@ -7,6 +7,7 @@ teaches: |
   that cannot change, not one that is down. Meanwhile the leading manager and scheduler lose their Leases. When the masters
   are back, new leaders are elected, and the new manager gives every node a whole grace period, so no healthy node is marked.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [deployment-spread.yaml]

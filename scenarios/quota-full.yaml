@@ -7,6 +7,7 @@ teaches: |
   renewed or deleted any more (etcd's "mvcc: database space exceeded"). The cure is to compact and to delete; the prevention
   is to watch the size.
 cluster:
+  profile: fast
   only: store
   masters: 3
   options: {quotaBytes: 20000, keepRevisions: 0}

@@ -7,6 +7,7 @@ teaches: |
   are fast again. With `electionMax: 300ms`, one follower soon is early enough to win.
 worlds: [sim]
 cluster:
+  profile: fast
   only: store
   masters: 5
   options: {paper: true, heartbeat: 75ms, election: 150ms, electionMax: 151ms}

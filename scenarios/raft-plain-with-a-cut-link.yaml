@@ -7,6 +7,7 @@ teaches: |
   for an election. With `paper: false`, the third member ignores the campaign while it has a leader.
 worlds: [sim]
 cluster:
+  profile: fast
   only: store
   masters: 3
   options: {paper: true, heartbeat: 100ms, election: 500ms}

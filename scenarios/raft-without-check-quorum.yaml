@@ -7,6 +7,7 @@ teaches: |
   cut ends. With `checkQuorum: true` the leader steps down when no majority answers, and store-0 takes over.
 worlds: [sim]
 cluster:
+  profile: fast
   only: store
   masters: 5
   options: {checkQuorum: false}

@@ -8,6 +8,7 @@ teaches: |
   refuse.
 worlds: [sim]
 cluster:
+  profile: fast
   only: store
   masters: 4
   engine: raftos

@@ -8,6 +8,7 @@ teaches: |
   tested under faults does not work under faults.
 worlds: [sim]
 cluster:
+  profile: fast
   only: store
   masters: 3
   engine: raftos

@@ -9,6 +9,7 @@ worlds: [sim]
 duration: 5s
 settle: 1s
 cluster:
+  profile: fast
   only: store
   masters: 3
   engine: raftos-repaired

@@ -8,6 +8,7 @@ worlds: [sim]
 duration: 4s
 settle: 1s
 cluster:
+  profile: fast
   only: store
   masters: 4
   engine: raftos-repaired

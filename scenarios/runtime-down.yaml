@@ -6,6 +6,7 @@ teaches: |
   is not ready, so the taint is not-ready instead of unreachable. When the pods' toleration ends they are evicted and
   replaced, but the old ones stay Terminating, since nothing can stop them before the runtime is back.
 cluster:
+  profile: fast
   masters: 1
   workers: 3
   objects: [deployment-spread.yaml]

@@ -7,6 +7,7 @@ teaches: |
   the member is back. A scheduler that dropped the silent member instead would delete its healthy replicas when it returns
   (Karmada issue 1640), so here no pod is ever stopped.
 cluster:
+  profile: fast
   masters: 1
   members: {east: {workers: 1}, west: {workers: 1}}
   objects: [federation-web.yaml]

@@ -7,6 +7,7 @@ teaches: |
   on one node is not the Lease but the bind itself, which the apiserver refuses for a pod that has a node; and nodes are not
   overcommitted because the kubelet, too, says no.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [deployment-spread.yaml]

@@ -7,6 +7,7 @@ teaches: |
   does that as soon as it finds the member not Ready, and from then on west answers every request. This needs no failover and
   moves no replica, so it is the quickest way to survive the loss, if the other member can bear the load.
 cluster:
+  profile: fast
   masters: 1
   members: {east: {workers: 1}, west: {workers: 1}}
   objects: [federation-web.yaml, federation-service.yaml]

@@ -8,6 +8,7 @@ teaches: |
   third request fail for the grace period.
 worlds: [proc]
 cluster:
+  profile: fast
   masters: 1
   workers: 3
   objects: [deployment-spread.yaml]

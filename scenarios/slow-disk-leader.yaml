@@ -7,6 +7,7 @@ teaches: |
   disk altogether; one that syncs before it sends lets every client wait. Limping hardware is more common than dead
   hardware, and harder to see.
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

@@ -8,6 +8,7 @@ teaches: |
   each worker does that leader election for the pod on its machine. The price is a pause, since west has to wait until east's
   lease has expired, and an application that stops whenever the hub is away.
 cluster:
+  profile: fast
   masters: 1
   members: {east: {workers: 1}, west: {workers: 1}}
   failover: true

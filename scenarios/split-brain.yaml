@@ -7,6 +7,7 @@ teaches: |
   5251). Without failover they would not be sent at all if the member were dead. The hub has to choose between these two, and only
   the application can do better, as split-brain-lease shows.
 cluster:
+  profile: fast
   masters: 1
   members: {east: {workers: 1}, west: {workers: 1}}
   failover: true

@@ -7,6 +7,7 @@ teaches: |
   were there. Operators ask for a way to force the two to go on (etcd issue 4667): that is the choice of availability, and
   its price is the history of the other three.
 cluster:
+  profile: fast
   only: store
   masters: 5
 workload:

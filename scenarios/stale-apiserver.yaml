@@ -9,6 +9,7 @@ teaches: |
   that here. A first list asks for the newest state, which that apiserver cannot give. And after three failed checks of its
   readiness it gets no requests from kubelets at all, as behind a balancer.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects:

@@ -7,6 +7,7 @@ teaches: |
   would create two more. So it first waits until its cache has reached the revision at which it took the Lease (Kubernetes:
   KEP-5647), and does nothing meanwhile. `capstan zoo takes-over-at-once` shows a manager that does not wait.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [deployment-spread.yaml]

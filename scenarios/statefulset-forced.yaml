@@ -8,6 +8,7 @@ teaches: |
   of at most one pod of each name then depends on what the administrator knew of the machine. The check names both pods,
   with times.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [statefulset-web.yaml]

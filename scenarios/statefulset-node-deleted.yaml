@@ -8,6 +8,7 @@ teaches: |
   off, as here. A machine that comes back registers again, as a new and empty node. Replace poweroff by isolate, and the check
   finds two pods of one name.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [statefulset-web.yaml]

@@ -9,6 +9,7 @@ teaches: |
   rollout goes on. It is the one way out that is safe without knowing what the machine does. The others are in
   statefulset-forced, statefulset-out-of-service and statefulset-node-deleted.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [statefulset-web.yaml]

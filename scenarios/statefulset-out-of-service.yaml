@@ -8,6 +8,7 @@ teaches: |
   The taint is a statement, not a question: no component verifies it. Here it is true, and at most
   one pod of each name runs. Replace poweroff by isolate, and the check finds two.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [statefulset-web.yaml]

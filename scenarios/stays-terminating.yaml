@@ -7,6 +7,7 @@ teaches: |
   deleted. They count for nothing meanwhile: the ReplicaSet makes others, and no Service leads to them (Kubernetes issues
   55713, 72226). Nothing is stuck; the control plane waits for a confirmation.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   objects: [deployment-spread.yaml]

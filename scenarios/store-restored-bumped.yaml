@@ -7,6 +7,7 @@ teaches: |
   new list, without any restart. The pod `late` is lost all the same, since it is younger than the backup. But its kubelet
   now finds it missing and stops it, and the controllers see a new Deployment.
 cluster:
+  profile: fast
   masters: 3
   workers: 2
 steadyState:

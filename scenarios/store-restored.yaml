@@ -8,6 +8,7 @@ teaches: |
   running a pod that the API has forgotten, and the controllers miss a new Deployment (Kubernetes issue 131115). Ask
   `why pod/late` and `why deployment/nginx`. The scenario store-restored-bumped shows the remedy.
 cluster:
+  profile: fast
   masters: 3
   workers: 2
 steadyState:

@@ -7,6 +7,7 @@ teaches: |
   down although nothing is broken any more (metastable failures, Bronson and others 2021). Back-off with jitter and bounded
   queues help a cluster over it: here it must be whole again soon, by itself.
 cluster:
+  profile: fast
   masters: 3
   workers: 8
   dns: false

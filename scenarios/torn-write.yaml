@@ -6,6 +6,7 @@ teaches: |
   ends, take what is whole, and say so: what was torn was never acknowledged. A member that trusted it would apply garbage;
   one that refused to start would turn every power cut into an outage.
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

@@ -7,6 +7,7 @@ teaches: |
   (18 s in the profile fast) the controller stops waiting and detaches it by force. These disks do not lock out a node that
   has lost its attachment, so the old notes-1 writes on beside the new one. Only switching the machine off makes it safe.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   dns: false

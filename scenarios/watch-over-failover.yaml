@@ -6,6 +6,7 @@ teaches: |
   state that never was. Each watcher here must get every change once and in order, over crashes and cuts of the member that
   it watches, and must never travel back in time (etcd issue 15271: after a partition a watch did).
 cluster:
+  profile: fast
   only: store
   masters: 3
 workload:

@@ -7,6 +7,7 @@ teaches: |
   with Kubernetes' times (here 2 to 3 s), also for the pod of a DaemonSet. The control plane does not wait for the kubelet
   of such a node: that is the difference between a node that left and one that is lost.
 cluster:
+  profile: fast
   masters: 3
   workers: 3
   dns: false

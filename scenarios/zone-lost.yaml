@@ -6,6 +6,7 @@ teaches: |
   there is room (--node-eviction-rate, --unhealthy-zone-threshold). What decides whether the service lives is spread: replicas
   in one zone only die with it.
 cluster:
+  profile: fast
   masters: 3
   workers: 6
   zones: [a, b, c]

@@ -7,6 +7,7 @@ teaches: |
   keeps them in the client's zone, and loses none (clients on worker-0).
 worlds: [proc]
 cluster:
+  profile: fast
   masters: 1
   workers: 2
   zones: [a, b]

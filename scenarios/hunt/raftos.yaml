@@ -1,5 +1,5 @@
 capstan: 1
 name: raftos
 title: The repaired raftos under drawn faults
-cluster: {only: store, engine: raftos-repaired}
+cluster: {profile: fast, only: store, engine: raftos-repaired}
 nemesis: all

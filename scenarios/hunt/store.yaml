@@ -1,5 +1,5 @@
 capstan: 1
 name: store
 title: The store under drawn faults
-cluster: {only: store}
+cluster: {profile: fast, only: store}
 nemesis: all

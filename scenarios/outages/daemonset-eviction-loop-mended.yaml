@@ -7,6 +7,7 @@ teaches: |
   controller now waits twice as long after each failure, and a pod runs again once the pressure has passed.
 worlds: [sim]
 cluster:
+  profile: fast
   masters: 1
   workers: 1
   dns: false

@@ -9,6 +9,7 @@ teaches: |
 worlds: [sim]
 disabled: [daemon-backoff]
 cluster:
+  profile: fast
   masters: 1
   workers: 1
   dns: false

@@ -4,6 +4,7 @@ teaches: |
   The link between the leader, store-1, and store-2 is cut. Both still reach store-0, so each can make a majority with it.
 worlds: [sim]
 cluster:
+  profile: fast
   only: store
   masters: 3
   # The authors keep the log in memory. They have five heartbeats to a timeout, and their library draws up to twice that.

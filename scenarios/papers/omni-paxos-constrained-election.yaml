@@ -5,6 +5,7 @@ teaches: |
   are left. They refuse store-0 their votes, and none of them reaches a majority.
 worlds: [sim]
 cluster:
+  profile: fast
   only: store
   masters: 5
   # The authors keep the log in memory. They have five heartbeats to a timeout, and their library draws up to twice that.

@@ -4,6 +4,7 @@ teaches: |
   Only the links of store-0 are left. The leader, store-1, commits nothing, but its heartbeats keep store-0 from campaigning.
 worlds: [sim]
 cluster:
+  profile: fast
   only: store
   masters: 5
   # The authors keep the log in memory. They have five heartbeats to a timeout, and their library draws up to twice that.

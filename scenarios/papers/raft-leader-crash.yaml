@@ -2,6 +2,7 @@ capstan: 1
 title: Time to detect and replace a crashed leader
 worlds: [sim]
 cluster:
+  profile: fast
   only: store
   masters: 5
   # A broadcast is a round trip and a disk write, and takes 15 ms. Gigabit Ethernet accounts for 0.2 ms of that.

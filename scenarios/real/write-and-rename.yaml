@@ -8,6 +8,7 @@ teaches: |
 worlds: [proc]
 realImages: true
 cluster:
+  profile: fast
   masters: 1
   workers: 2
   objects:

@@ -2,6 +2,7 @@ capstan: 1
 title: The shop answers while a zone is cut off
 worlds: [proc]                            # real processes, since the simulator runs no programs
 cluster:
+  profile: fast
   masters: 1
   workers: 2
   zones: [a, b]                           # one worker in each; the master is in neither

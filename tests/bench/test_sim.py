@@ -80,6 +80,6 @@ from capstan.cli.main import main
 assert main(["run", "short.yaml", "--world", "sim"]) == 0
 assert not {"aiohttp", "cryptography", "h2", "jwt"} & set(sys.modules)
 """
-    cluster = "{masters: 1, objects: [deployment-nginx.yaml]}"
+    cluster = "{profile: fast, masters: 1, objects: [deployment-nginx.yaml]}"
     (tmp_path / "short.yaml").write_text(f"{{capstan: 1, cluster: {cluster}, duration: 1s, checks: [bound-once]}}")
     subprocess.run([sys.executable, "-c", code], cwd=tmp_path, check=True)

@@ -183,7 +183,7 @@ def test_an_invalid_address_is_refused(where: str) -> None:
 def test_the_command_runs_a_scenario_on_dask(tmp_path: Path) -> None:
     (tmp_path / "short.yaml").write_text(STORY)
     (tmp_path / "drawn.yaml").write_text(
-        "{capstan: 1, cluster: {only: store}, nemesis: all, checks: [term-never-back]}"
+        "{capstan: 1, cluster: {profile: fast, only: store}, nemesis: all, checks: [term-never-back]}"
     )
     with dask(tmp_path, 1) as cluster:
         words = ["run", "short.yaml", "--world", "sim", "--seeds", "6", "--dask", cluster.where]

@@ -20,7 +20,7 @@ pytestmark = pytest.mark.proc
 STORY = """
 capstan: 1
 name: short
-cluster: {only: store}
+cluster: {profile: fast, only: store}
 workload: {type: register, clients: 2, rate: 4}
 timeline:
 - {kill: leader:store, at: 500ms, for: 500ms}

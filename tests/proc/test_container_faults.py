@@ -231,7 +231,7 @@ def test_the_end_of_the_runner_or_of_the_tracer_leaves_no_fault(shell, cluster):
         "--out",
         "time.yaml",
     )
-    text = (shell.folder / "time.yaml").read_text() + "cluster: {masters: 1, workers: 1}\n"
+    text = (shell.folder / "time.yaml").read_text() + "cluster: {profile: fast, masters: 1, workers: 1}\n"
     with App(shell, cluster, "mesh") as app:
         with shell.start("run", shell.file("time.yaml", text), "--cluster", "dev", "--no-report") as runner:
             until(lambda: in_force(shell) or (runner.poll() is not None and pytest.fail(runner.wait().text)))

@@ -168,7 +168,7 @@ def by_strike(rig, actions):
 
 def by_scenario(rig, actions):
     shape = {"masters": 1, "workers": 3, "zones": ["a", "b"], "addons": ["cloud"]}
-    scenario = {"capstan": 1, "cluster": shape, "worlds": ["proc"], "checks": ["faults-hit"]}
+    scenario = {"capstan": 1, "cluster": {"profile": "fast", **shape}, "worlds": ["proc"], "checks": ["faults-hit"]}
     text = json.dumps({**scenario, "timeline": entries(actions, **{"for": "1h"})})
     file = rig.shell.file("all.yaml", text.replace('"worker-4"', '"workers except worker-0, worker-1"'))
     return interrupted(rig.shell.start("run", file, "--cluster", "dev", "--no-report"))

@@ -32,6 +32,7 @@ SCENARIO = """
 capstan: 1
 timerPhases: shared  # the tests look at the pages at fixed times since the boot
 cluster:
+  profile: fast
   masters: 1
   members: {east: {workers: 1}, west: {workers: 1, mode: pull}}
   failover: true

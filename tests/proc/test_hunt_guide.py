@@ -36,7 +36,7 @@ def test_the_rollout_of_the_shrunk_scenario_is_enough(tmp_path):
     shell = Shell(tmp_path)
     shell.file("web.yaml", MANIFEST)
     opening = """capstan: 1
-cluster: {masters: 1, objects: [web.yaml], journal: events}
+cluster: {profile: fast, masters: 1, objects: [web.yaml], journal: events}
 steadyState: {conditions: [deployment web is rolled out], after: 2m}
 duration: 1s
 checks: [steady-state]

@@ -30,7 +30,13 @@ def test_a_node_has_the_size_that_it_states(tmp_path):
     ]
     scenario = {
         "capstan": 1,
-        "cluster": {"masters": 1, "workers": 1, "capacity": {"worker-0": {"memory": "256Mi"}}, "objects": objects},
+        "cluster": {
+            "profile": "fast",
+            "masters": 1,
+            "workers": 1,
+            "capacity": {"worker-0": {"memory": "256Mi"}},
+            "objects": objects,
+        },
         "steadyState": {"within": PATIENCE, "conditions": ["pods app=safe ready = 1"]},
         "timeline": [
             *(until("hog ready"), until("slow ready")),

@@ -72,7 +72,14 @@ def workload(client, name="w", type="register", **more):
 
 def start(shell, out, workloads, timeline, checks=("linearizable", "lost-writes"), duration="1ms"):
     steady = {"conditions": ["endpoints db = 1", "pod client is Ready"], "within": "120s", "after": "120s"}
-    scenario = {"capstan": 1, "workloads": workloads, "steadyState": steady, "timeline": timeline, "checks": checks}
+    scenario = {
+        "capstan": 1,
+        "cluster": {"profile": "fast"},
+        "workloads": workloads,
+        "steadyState": steady,
+        "timeline": timeline,
+        "checks": checks,
+    }
     file = shell.file("s.yaml", json.dumps({**scenario, "duration": duration, "settle": "0s"}))
     return shell.start("run", file, "--cluster", "dev", "--no-report", "--details", "--out", out)
 

@@ -12,7 +12,17 @@ pytestmark = pytest.mark.proc
 
 def run(folder, **fields):
     file = folder / "times.yaml"
-    file.write_text(json.dumps({"capstan": 1, "duration": 2, "settle": 0, "checks": ["steady-state"], **fields}))
+    file.write_text(
+        json.dumps(
+            {
+                "capstan": 1,
+                "duration": 2,
+                "settle": 0,
+                "checks": ["steady-state"],
+                **fields,
+            }
+        )
+    )
     return capstan.run(file, world="proc", out=folder / "run")
 
 
@@ -29,6 +39,8 @@ def test_messages_take_at_least_the_latency_and_keep_their_order(tmp_path):
 
 def test_a_write_takes_at_least_the_time_of_a_sync(tmp_path):
     workload = {"type": "register", "clients": 1, "options": {"reads": "0%", "writes": "100%", "swaps": "0%"}}
-    result = run(tmp_path, cluster={"only": "store", "masters": 1, "syncTime": "30ms"}, workload=workload)
+    result = run(
+        tmp_path, cluster={"profile": "fast", "only": "store", "masters": 1, "syncTime": "30ms"}, workload=workload
+    )
     writes = [row for row in result.rows("operations") if row["function"] == "write" and row["outcome"] == "ok"]
     assert min(row["latency"] for row in writes) >= 0.029

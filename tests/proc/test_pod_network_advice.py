@@ -40,7 +40,7 @@ capstan: 1
 name: web
 title: The server answers
 worlds: [proc]
-cluster: {masters: 1, workers: 1, dns: false, objects: [web.yaml]}
+cluster: {profile: fast, masters: 1, workers: 1, dns: false, objects: [web.yaml]}
 workloads:
 - {type: http, name: outside, clients: 1, rate: 10, timeout: 20s, options: {service: web}}
 - {type: tcp, name: on-a-node, at: worker-0, clients: 1, rate: 10, timeout: 20s, options: {service: web}}

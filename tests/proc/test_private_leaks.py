@@ -38,7 +38,7 @@ for ip in {}:
 print("knocked")"""
 SCENARIO = """
 capstan: 1
-cluster: {addons: [dns]}
+cluster: {profile: fast, addons: [dns]}
 workloads:
 - {type: http, name: outside, clients: 1, rate: 10, timeout: 200ms, options: {service: web}}
 - {type: http, name: inside, clients: 1, rate: 10, timeout: 200ms, at: worker-0, options: {service: web}}

@@ -18,7 +18,7 @@ MANY = """
 capstan: 1
 name: many
 title: Many faults on real processes
-cluster: {masters: 3, workers: 2, objects: [deployment-nginx.yaml]}
+cluster: {profile: fast, masters: 3, workers: 2, objects: [deployment-nginx.yaml]}
 workload:
 - {type: register, rate: 10}
 - {type: objects, name: things, rate: 10}
@@ -81,7 +81,7 @@ LONG = """
 capstan: 1
 name: long
 title: One that is interrupted
-cluster: {only: store, masters: 3}
+cluster: {profile: fast, only: store, masters: 3}
 workload: [{type: register}]
 steadyState: [store has a leader]
 timeline:
@@ -99,7 +99,7 @@ SHORT = """
 capstan: 1
 name: short
 title: One that ends
-cluster: {masters: 3, workers: 1}
+cluster: {profile: fast, masters: 3, workers: 1}
 workload: [{type: register}, {type: objects, name: things, rate: 20}]
 steadyState: [store has a leader]
 timeline:
@@ -115,6 +115,7 @@ checks: [linearizable, one-leader-per-term]
 CRASHES = """
 capstan: 1
 cluster:
+  profile: fast
   objects:
   - apiVersion: v1
     kind: Pod

@@ -42,7 +42,7 @@ def test_a_killed_grading(tmp_path):
 
 def test_a_killed_sweep_on_real_processes(tmp_path):
     (tmp_path / "s.yaml").write_text(
-        "capstan: 1\ncluster: {masters: 1, workers: 0}\nduration: 60s\nchecks: [steady-state]\n"
+        "capstan: 1\ncluster: {profile: fast, masters: 1, workers: 0}\nduration: 60s\nchecks: [steady-state]\n"
     )
     (tmp_path / "sweep.yaml").write_text("sweep: 1\nscenario: s.yaml\nseeds: 2\n")
     kill_when_busy(tmp_path, "sweep", "sweep.yaml", "--world", "proc", "--jobs", "1")

@@ -38,6 +38,7 @@ def test_a_value_that_a_chart_puts_into_a_secret_and_a_container_prints_is_maske
     scenario = """
         capstan: 1
         cluster:
+          profile: fast
           masters: 1
           workers: 1
           charts: [{chart: ./chart, release: loud, wait: false, values: {greeting: canary-of-chart}}]
@@ -53,7 +54,9 @@ def test_a_value_that_a_chart_puts_into_a_secret_and_a_container_prints_is_maske
 def test_the_live_page_writes_a_scenario_with_a_secret_as_a_private_file(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     secret = "{apiVersion: v1, kind: Secret, metadata: {name: login}, stringData: {word: canary-of-page}}"
-    text = f"{{capstan: 1, cluster: {{masters: 1, workers: 0, objects: [{secret}]}}, checks: [faults-hit]}}"
+    text = (
+        f"{{capstan: 1, cluster: {{profile: fast, masters: 1, workers: 0, objects: [{secret}]}}, checks: [faults-hit]}}"
+    )
 
     async def main():
         runs = Runs(lambda: None)

@@ -35,7 +35,7 @@ spec:
 """
 SCENARIO = """
 capstan: 1
-cluster: {masters: 1, workers: 1}
+cluster: {profile: fast, masters: 1, workers: 1}
 timeline:
 - isolate: worker-0
   for: 1s
@@ -83,6 +83,7 @@ CREDENTIALS = """
 capstan: 1
 title: log in at https://me:canary-title@shop/
 cluster:
+  profile: fast
   masters: 1
   workers: 1
   objects:
@@ -125,7 +126,7 @@ def test_the_secrets_of_manifests_that_a_scenario_only_names_are_masked(tmp_path
     text = f"""
         capstan: 1
         teaches: log in with canary-plain
-        cluster: {{masters: 1, workers: 1, objects: [{tmp_path}/app.yaml]}}
+        cluster: {{profile: fast, masters: 1, workers: 1, objects: [{tmp_path}/app.yaml]}}
         timeline: [{{apply: {tmp_path}/secret.yaml, mayMiss: true}}]
         duration: 1s
         checks: [faults-hit]
@@ -152,7 +153,9 @@ def test_the_secrets_that_a_running_cluster_had_before_are_masked():
     with capstan.Cluster.simulated(masters=1, workers=1) as cluster:
         cluster.apply(SECRET)
         cluster.run(
-            "{capstan: 1, cluster: {masters: 1}, timeline: [{say: canary-encoded}], checks: [faults-hit]}", out="out"
+            "{capstan: 1, cluster: {profile: fast, masters: 1}, "
+            "timeline: [{say: canary-encoded}], checks: [faults-hit]}",
+            out="out",
         )
     # No replay repeats a running cluster, so its run keeps the bodies, in which the store sends the Secret around.
     assert files_with_values(Path("out")) == {"scenario.yaml", "bodies.msgpack", "secrets.json"}
@@ -164,7 +167,7 @@ def test_the_secrets_that_a_running_cluster_had_before_are_masked():
 def test_the_bodies_of_a_run_have_no_entry_of_a_config_map():
     given = "{apiVersion: v1, kind: ConfigMap, metadata: {name: c}, data: {login: Zq1given}}"
     timeline = "[{patch: {object: configmap/c, patch: {data: {place: Zq2patched}}}}]"
-    cluster = f"{{masters: 1, objects: [{given}]}}"
+    cluster = f"{{profile: fast, masters: 1, objects: [{given}]}}"
     Path("s.yaml").write_text(f"{{capstan: 1, cluster: {cluster}, timeline: {timeline}, checks: [steady-state]}}")
     capstan.run("s.yaml", world="sim", out="out")
     bodies = "".join(row["body"] or "" for row in capstan.load("out").rows("messages", bodies=True))
@@ -194,7 +197,7 @@ def test_a_campaign_keeps_its_failures_in_private_files():
 @pytest.mark.soak
 def test_a_hunt_writes_its_finding_in_private_files(tmp_path):
     unmet = "{steady-state: null, expect: violated}"
-    hunt = f"{{capstan: 1, cluster: {{masters: 1, workers: 1}}, nemesis: all, checks: [{unmet}]}}"
+    hunt = f"{{capstan: 1, cluster: {{profile: fast, masters: 1, workers: 1}}, nemesis: all, checks: [{unmet}]}}"
     (tmp_path / "hunt.yaml").write_text(hunt)
     options = ["--first", "--seeds", "3", "--jobs", "1", "--shrink-for", "1s", "--out", "out"]
     command("hunt", "hunt.yaml", "-f", "app.yaml", *options, status=1, warnings=1)
@@ -212,6 +215,8 @@ def test_the_folder_of_a_hunt_on_real_containers_has_its_scenarios_in_private_fi
 
 
 def test_a_run_without_secrets_has_ordinary_files_and_no_warning():
-    Path("cut.yaml").write_text("{capstan: 1, cluster: {only: store}, workload: register, checks: [linearizable]}")
+    Path("cut.yaml").write_text(
+        "{capstan: 1, cluster: {profile: fast, only: store}, workload: register, checks: [linearizable]}"
+    )
     command("run", "cut.yaml", "--world", "sim", "--out", "out", status=0)
     assert {file.stat().st_mode & 0o777 for file in Path("out").iterdir()} == {0o644}

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.proc
 
 SCENARIO = """
 capstan: 1
-cluster: {only: store, masters: 3}
+cluster: {profile: fast, only: store, masters: 3}
 workload: {type: register, clients: 1, keys: 1}
 settle: 1s
 checks: [{latency: {atMost: 1ms}}]

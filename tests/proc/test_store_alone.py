@@ -37,7 +37,7 @@ async def journal_of(home):
 )
 def test_the_members_talk_as_in_a_scenario_with_the_same_seed(tmp_path, cluster, options):
     shape = {"only": "store", **cluster, "options": {"show": True, **options}}
-    document = {"capstan": 1, "cluster": shape, "duration": SECONDS, "checks": ["converged"]}
+    document = {"capstan": 1, "cluster": {"profile": "fast", **shape}, "duration": SECONDS, "checks": ["converged"]}
     expected = among_members(simulate(read(json.dumps(document), "test.yaml", None, CHECKS), 7).records)
     words = [f"--{'store' if name == 'engine' else name}={value}" for name, value in cluster.items()]
     words += [f"--store-option={name}={value}" for name, value in options.items()]
@@ -57,8 +57,16 @@ def test_the_members_talk_as_in_a_scenario_with_the_same_seed(tmp_path, cluster,
 
 def test_processes_of_the_store_alone(tmp_path):
     timeline = [{"kill": "shown:role=leader", "for": "0.5s"}]
-    document = {"capstan": 1, "cluster": {"only": "store"}, "timeline": timeline, "duration": 1, "settle": 0.2}
-    (tmp_path / "whole.yaml").write_text(json.dumps({"capstan": 1, "checks": ["converged"]}))
+    document = {
+        "capstan": 1,
+        "cluster": {"profile": "fast", "only": "store"},
+        "timeline": timeline,
+        "duration": 1,
+        "settle": 0.2,
+    }
+    (tmp_path / "whole.yaml").write_text(
+        json.dumps({"capstan": 1, "cluster": {"profile": "fast"}, "checks": ["converged"]})
+    )
     document["cluster"]["options"] = {"show": True}
     (tmp_path / "alone.yaml").write_text(json.dumps({**document, "checks": ["converged", "faults-hit"]}))
     shell = Shell(tmp_path)

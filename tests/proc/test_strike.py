@@ -16,7 +16,7 @@ pytestmark = pytest.mark.proc
 STORY = """\
 capstan: 1
 title: A follower dies and the leader naps
-cluster: {workers: 1}
+cluster: {profile: fast, workers: 1}
 steadyState: [all nodes are Ready, store has a leader]
 timeline:
 - {kill: follower:store, for: 1s}

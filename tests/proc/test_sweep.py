@@ -136,7 +136,7 @@ def test_a_killed_sweep_goes_on_to_the_same_tables(tmp_path, capsys):
 
 
 def test_a_nemesis_draws_its_faults_in_each_variant(capsys):
-    nemesis = "capstan: 1\ncluster: {only: store}\nnemesis: all\nworkload: register\n"
+    nemesis = "capstan: 1\ncluster: {profile: fast, only: store}\nnemesis: all\nworkload: register\n"
     Path("drawn.yaml").write_text(nemesis + "checks: [{availability: {atLeast: 0%}}]")
     assert main("run drawn.yaml --vary nemesis.for=1s,2s --seed 1 --jobs 1 --out x -o json".split()) == 0
     runs = json.loads(capsys.readouterr().out)["runs"]

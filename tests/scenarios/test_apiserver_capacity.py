@@ -24,7 +24,12 @@ PODS = "pods:kube-system/app=log-agent"
 def scenario(apiserver=(), cluster=(), **fields):
     shape = {"masters": 1, "workers": 1, "profile": "kubernetes", "objects": ["daemonset-log-agent.yaml"]}
     shape["apiserver"] = {"capacity": 1000, "clients": [AGENT]} | dict(apiserver)
-    document = {"capstan": 1, "cluster": shape | dict(cluster), "duration": "6s", "checks": ["steady-state"]}
+    document = {
+        "capstan": 1,
+        "cluster": {"profile": "fast", **(shape | dict(cluster))},
+        "duration": "6s",
+        "checks": ["steady-state"],
+    }
     document["steadyState"] = ["daemonset kube-system/log-agent ready >= 1"]
     return reader.read(yaml.safe_dump(document | fields), "load.yaml", None, CHECKS)
 

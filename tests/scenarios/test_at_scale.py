@@ -29,7 +29,9 @@ def test_it_holds_unless_its_fault_misses(name):
     [("workers: 300", (250, "simulated")), ("workers: 300, pack: 0", (0, "process")), ("pack: 2", (2, "simulated"))],
 )
 def test_a_scenario_may_choose_its_packs(shape, chosen):
-    scenario = files.parse(f"{{capstan: 1, name: x, checks: [bound-once], cluster: {{{shape}}}}}", "x", SHIPPED, CHECKS)
+    scenario = files.parse(
+        f"{{capstan: 1, name: x, checks: [bound-once], cluster: {{profile: fast, {shape}}}}}", "x", SHIPPED, CHECKS
+    )
     spec = cluster_spec(scenario, RunEnvironment("proc", folders=ClusterPaths()))
     assert (spec.pack, spec.runtime) == chosen
 
@@ -38,7 +40,7 @@ def test_delay_and_loss_hit_packed_proxies_in_the_simulator():
     text = """
     capstan: 1
     name: x
-    cluster: {masters: 1, workers: 2, pack: 2}
+    cluster: {profile: fast, masters: 1, workers: 2, pack: 2}
     timeline:
     - {delay: 50ms, to: proxy-0, for: 2s}
     - {loss: 100%, to: proxy-1, for: 2s}

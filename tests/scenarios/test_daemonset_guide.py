@@ -15,7 +15,8 @@ JOINING, FLAPPING, STUCK = re.findall(r"^```console\n(.*?)^```", GUIDE, re.MULTI
 
 BOTH_WORKLOADS = """
 capstan: 1
-cluster: {masters: 1, workers: 3, dns: false, objects: [daemonset-log-agent.yaml, deployment-spread.yaml]}
+cluster: {profile: fast, masters: 1, workers: 3, dns: false,
+  objects: [daemonset-log-agent.yaml, deployment-spread.yaml]}
 steadyState: [daemonset kube-system/log-agent ready >= 3, deployment web is rolled out]
 checks: [daemonset-coverage]
 duration: 1s

@@ -14,10 +14,13 @@ from tests.lanes import asked_seeds
 
 pytestmark = pytest.mark.slow
 
-STORE = {"cluster": {"only": "store", "masters": 3}, "workloads": [{"type": "register", "clients": 2, "rate": 10}]}
-ALONE = STORE | {"cluster": {"only": "store", "masters": 1}}
+STORE = {
+    "cluster": {"profile": "fast", "only": "store", "masters": 3},
+    "workloads": [{"type": "register", "clients": 2, "rate": 10}],
+}
+ALONE = STORE | {"cluster": {"profile": "fast", "only": "store", "masters": 1}}
 WEB = {
-    "cluster": {"masters": 1, "workers": 2, "objects": ["deployment-nginx.yaml"]},
+    "cluster": {"profile": "fast", "masters": 1, "workers": 2, "objects": ["deployment-nginx.yaml"]},
     "workloads": [{"type": "http", "clients": 1, "rate": 2, "options": {"service": "nginx"}}],
     "steadyState": ["deployment nginx ready = 2"],
 }
@@ -80,7 +83,14 @@ def pytest_generate_tests(metafunc):
 
 def play(stage, entry, seed):
     timeline = [{"wait": "1s"}, entry | {"blocking": True} if "for" in entry else entry, {"wait": "2s"}]
-    document = {"capstan": 1, **stage, "timeline": timeline, "settle": "1s", "checks": ["faults-hit"]}
+    document = {
+        "capstan": 1,
+        "cluster": {"profile": "fast"},
+        **stage,
+        "timeline": timeline,
+        "settle": "1s",
+        "checks": ["faults-hit"],
+    }
     return simulate(files.parse(json.dumps(document), "equal.yaml"), seed)
 
 

@@ -30,7 +30,7 @@ def scenario(*timeline, env=None, objects=(), options=None, **resources):
     data = {
         "capstan": 1,
         "worlds": ["sim"],
-        "cluster": {"masters": 1, "workers": 1, "objects": [web, service, *objects]},
+        "cluster": {"profile": "fast", "masters": 1, "workers": 1, "objects": [web, service, *objects]},
         "workload": {"type": "http", "clients": 1, "rate": 5, "options": {"service": "web", **(options or {})}},
         "steadyState": ["endpoints web >= 1"],
         "timeline": timeline,

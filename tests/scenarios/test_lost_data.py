@@ -11,7 +11,7 @@ LIE = "{disk: members, way: lie}, "
 def verdict_of(fault, seed, *, before="", engine="raft"):
     text = f"""
         capstan: 1
-        cluster: {{only: store, masters: 3, engine: {engine}}}
+        cluster: {{profile: fast, only: store, masters: 3, engine: {engine}}}
         workload: register
         steadyState: [store is writable]
         timeline: [{before}{{wait: 2s}}, {{{fault}, for: 1s, blocking: true}}, {{wait: 2s}}]

@@ -185,7 +185,7 @@ def test_the_check_failover_judges_a_node_that_announces_its_loss(timeline, outc
     shape = {"masters": 1, "workers": 3, "kubelet": PERIODS, "objects": ["deployment-spread.yaml"]}
     document = {
         "capstan": 1,
-        "cluster": shape | {"timers": {"default-toleration-seconds": 3}},
+        "cluster": {"profile": "fast", **(shape | {"timers": {"default-toleration-seconds": 3}})},
         "settle": 1,
     }
     document |= {

@@ -33,7 +33,7 @@ def test_a_job_goes_on_after_a_pod_was_deleted_before_it_had_a_node():
     pods = template("sums", "sleep", "3", restartPolicy="Never", nodeSelector={"disk": "none"})
     job = resource("Job", "sums", {"podReplacementPolicy": "Failed", "template": pods}, "batch/v1")
     _, verdict = play(
-        "cluster: {masters: 1, workers: 1}\n",
+        "cluster: {profile: fast, masters: 1, workers: 1}\n",
         f"apply: {json.dumps(job)}",
         "await: pods app=sums pending = 1",
         "delete: {kind: Pod, labels: app=sums}",
@@ -47,7 +47,7 @@ def test_a_container_is_not_started_again_if_the_power_went_before_its_status_wa
     """Random faults found this."""
     spec = template("once", "sleep", "60", restartPolicy="Never", nodeName="worker-0")["spec"]
     _, verdict = play(
-        "cluster: {masters: 1, workers: 1}\n",
+        "cluster: {profile: fast, masters: 1, workers: 1}\n",
         "{loss: 100%, from: worker-0, kinds: pod.*status*, for: 1s}",
         f"apply: {json.dumps(resource('Pod', 'once', spec, 'v1'))}",
         "{poweroff: worker-0, after: 500ms, for: 1s}",
@@ -63,7 +63,7 @@ def test_the_data_of_a_disk_may_stay_if_its_node_was_deleted(order):
     """A hunt found that the check demanded an erasure of which no kubelet could learn."""
     deletions = ["{delete: {kind: Node, name: worker-0}}", "{delete: {kind: PersistentVolumeClaim, name: pages}}"]
     run, verdict = play(
-        "cluster: {masters: 1, workers: 1, objects: [claim-and-pod.yaml]}\n",
+        "cluster: {profile: fast, masters: 1, workers: 1, objects: [claim-and-pod.yaml]}\n",
         "await: pod site is Ready",
         "{poweroff: worker-0, name: dark}",
         "delete: {kind: Pod, name: site, grace: 0s}",
@@ -78,12 +78,19 @@ def test_the_data_of_a_disk_may_stay_if_its_node_was_deleted(order):
 
 def drawn(fault, fits):
     """Returns the entries of the first move of this fault that fits, for one master and two workers."""
-    stage = Stage(files.parse("capstan: 1\ncluster: {masters: 1, workers: 2}\nnemesis: all", "s.yaml"), "sim")
+    stage = Stage(
+        files.parse("capstan: 1\ncluster: {profile: fast, masters: 1, workers: 2}\nnemesis: all", "s.yaml"), "sim"
+    )
     return next(filter(fits, (CATALOGUE.faults[fault].entries(Random(key), stage) for key in count())))
 
 
 def outcome_of(*timeline):
-    text = {"capstan": 1, "cluster": {"masters": 1, "workers": 2}, "timeline": timeline, "checks": ["faults-hit"]}
+    text = {
+        "capstan": 1,
+        "cluster": {"profile": "fast", "masters": 1, "workers": 2},
+        "timeline": timeline,
+        "checks": ["faults-hit"],
+    }
     scenario = files.parse(json.dumps({**text, "duration": 8, "settle": 0}), "s.yaml")
     verdict = evaluate(simulate(scenario, 1), scenario.checks)
     return verdict.outcome, verdict.reason

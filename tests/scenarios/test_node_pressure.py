@@ -49,7 +49,7 @@ def scenario(objects, timeline, **cluster):
     cluster = {"masters": 1, "workers": 1, "objects": objects, **cluster}
     data = {
         "capstan": 1,
-        "cluster": cluster,
+        "cluster": {"profile": "fast", **cluster},
         "steadyState": ["nodes ready = 1"],
         "settle": 0,
         "timeline": timeline,

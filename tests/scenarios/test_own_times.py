@@ -33,7 +33,14 @@ async def run(host):
 
 
 def read(cluster, folder=None, **fields):
-    document = {"capstan": 1, "cluster": cluster, "duration": 2, "settle": 0, "checks": ["steady-state"], **fields}
+    document = {
+        "capstan": 1,
+        "cluster": cluster if cluster.get("only") == "hosts" else {"profile": "fast", **cluster},
+        "duration": 2,
+        "settle": 0,
+        "checks": ["steady-state"],
+        **fields,
+    }
     return reader.read(json.dumps(document), "times.yaml", folder, CHECKS)
 
 

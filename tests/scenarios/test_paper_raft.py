@@ -70,7 +70,13 @@ def test_the_explaining_sweep_has_the_timeouts_and_the_published_medians_of_the_
 def test_a_round_trip_with_a_disk_write_takes_15_ms(tmp_path):
     """The first request for votes makes each member sync a new term before it answers."""
     cluster = yaml.safe_load(SCENARIO.read_text())["cluster"]
-    scenario = {"capstan": 1, "cluster": cluster, "duration": "500ms", "settle": 0, "checks": ["one-leader-per-term"]}
+    scenario = {
+        "capstan": 1,
+        "cluster": {"profile": "fast", **cluster},
+        "duration": "500ms",
+        "settle": 0,
+        "checks": ["one-leader-per-term"],
+    }
     (tmp_path / "idle.yaml").write_text(yaml.safe_dump(scenario))
     times = []
     for seed in range(50):

@@ -33,7 +33,12 @@ def outcomes(scenario, seed):
 
 
 def parse(cluster):
-    document = {"capstan": 1, "cluster": {"only": "store", **cluster}, "duration": 1, "checks": ["converged"]}
+    document = {
+        "capstan": 1,
+        "cluster": {"profile": "fast", "only": "store", **cluster},
+        "duration": 1,
+        "checks": ["converged"],
+    }
     return files.parse(json.dumps(document), "s.yaml")
 
 
@@ -95,7 +100,7 @@ def test_a_running_cluster_needs_the_same_check_quorum():
 def test_failover_demands_no_election_before_the_timeouts_of_the_options_end(options):
     text = f"""
         capstan: 1
-        cluster: {{only: store, options: {{{options}}}}}
+        cluster: {{profile: fast, only: store, options: {{{options}}}}}
         timeline: [{{pause: "leader:store", at: 1s, for: 1s}}]
         duration: 3s
         checks: [failover]
@@ -110,12 +115,16 @@ def test_failover_demands_no_election_before_the_timeouts_of_the_options_end(opt
 @pytest.mark.parametrize("options", ["checkQuorum: false", "electionMax: 300ms", "paper: true"])
 def test_a_hunt_draws_no_option_that_the_files_options_exclude(options, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    (tmp_path / "hunt.yaml").write_text(f"capstan: 1\ncluster: {{only: store, options: {{{options}}}}}\nnemesis: all")
+    (tmp_path / "hunt.yaml").write_text(
+        f"capstan: 1\ncluster: {{profile: fast, only: store, options: {{{options}}}}}\nnemesis: all"
+    )
     assert main(["hunt", "hunt.yaml", "--seeds", "2", "--jobs", "1"]) == 0
 
 
 def judged(cluster, rest, seed=0):
-    scenario = files.parse(f"capstan: 1\ncluster: {{only: store, {cluster}}}\n{rest}", "s.yaml", known=CHECKS)
+    scenario = files.parse(
+        f"capstan: 1\ncluster: {{profile: fast, only: store, {cluster}}}\n{rest}", "s.yaml", known=CHECKS
+    )
     run = simulate(scenario, seed)
     return run, evaluate(run, scenario.checks).results[0].finding
 

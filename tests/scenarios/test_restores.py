@@ -16,9 +16,9 @@ from tests.scenarios.test_shipped_scenarios import load
 pytestmark = pytest.mark.slow
 
 BECAUSE = "because the store was restored from a backup."
-NGINX = """cluster: {masters: 1, workers: 1, objects: [deployment-nginx.yaml]}
+NGINX = """cluster: {profile: fast, masters: 1, workers: 1, objects: [deployment-nginx.yaml]}
 steadyState: {conditions: [deployment nginx is rolled out], after: 60s}"""
-STORE = "cluster: {only: store, masters: 3}\nworkloads: [{type: register, rate: 40, keys: 20}]"
+STORE = "cluster: {profile: fast, only: store, masters: 3}\nworkloads: [{type: register, rate: 40, keys: 20}]"
 SCALE = "scale: {object: deployment/nginx, replicas: 3}"
 RAFT = ("one-leader-per-term", "term-never-back", "commit-never-back", "leader-completeness", "converged")
 
@@ -106,7 +106,7 @@ def test_a_second_restore_with_the_default_mends_a_plain_one_and_rises_above_a_r
 
 
 def test_the_default_bump_never_begins_at_the_revision_that_watches_ask_for_next():
-    head = "cluster: {only: store, masters: 1}"
+    head = "cluster: {profile: fast, only: store, masters: 1}"
     run = played(
         head, "backup: a", "wait: 1s", "restore: {backup: a, bumpRevision: 999999999}", "wait: 1s", "restore: a"
     )
@@ -171,7 +171,7 @@ def test_a_restore_without_its_backup_stops_no_member():
 @pytest.mark.parametrize(
     ("head", "other", "words"),
     [
-        ("cluster: {only: store, engine: eventual}", "wait: 1s", "engine eventual"),
+        ("cluster: {profile: fast, only: store, engine: eventual}", "wait: 1s", "engine eventual"),
         (STORE, "loseDisk: store-1, for: 1s", "cannot follow them through a restore"),
     ],
 )
@@ -181,7 +181,7 @@ def test_what_cannot_be_restored_is_refused_before_the_run(head, other, words):
 
 
 def test_a_raised_revision_hides_no_lost_write_whose_key_was_written_again():
-    head = "cluster: {only: store}\nworkloads: [{type: register, keys: 2}]"
+    head = "cluster: {profile: fast, only: store}\nworkloads: [{type: register, keys: 2}]"
     run = played(head, "backup: b, at: 1s", "restore: b, at: 3s", "wait: 3s")
     assert outcomes(run, "lost-writes") == ["violated"]
     writes = (n for n, each in enumerate(run.operations) if (each.kind, each.outcome) == ("write", "ok"))

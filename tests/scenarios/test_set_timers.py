@@ -24,7 +24,7 @@ LONG_LEASE = {LEASE: 12, DEADLINE: 8, RETRY: 1}
 
 
 def scenario(timers: dict[str, Any], cluster: dict[str, Any], **fields: Any) -> Scenario:
-    document = {"capstan": 1, "cluster": {"timers": timers, **cluster}, **fields}
+    document = {"capstan": 1, "cluster": {"profile": "fast", "timers": timers, **cluster}, **fields}
     return reader.read(json.dumps(document), "timers.yaml", None, CHECKS)
 
 

@@ -30,7 +30,7 @@ def test_without_pre_vote_a_clean_cut_of_one_follower_deposes_the_leader_only_wh
     scenario = files.parse(
         """
         capstan: 1
-        cluster: {only: store, options: {preVote: false}}
+        cluster: {profile: fast, only: store, options: {preVote: false}}
         workload: register
         timeline: [{partition: "leader:store | follower:store", at: 1s, for: 2s}, {wait: 3s}]
         checks: [faults-hit]
@@ -88,7 +88,9 @@ def test_disks_as_slow_as_the_election_timeout_elect_a_leader():
 @pytest.mark.parametrize("options", ["preVote: false", "blockingSync: true", "preVote: false, blockingSync: true"])
 def test_a_hunt_finds_nothing_with_the_options(options, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    (tmp_path / "hunt.yaml").write_text(f"capstan: 1\ncluster: {{only: store, options: {{{options}}}}}\nnemesis: all")
+    (tmp_path / "hunt.yaml").write_text(
+        f"capstan: 1\ncluster: {{profile: fast, only: store, options: {{{options}}}}}\nnemesis: all"
+    )
     assert main(["hunt", "hunt.yaml", "--seeds", "10", "--jobs", "1"]) == 0
 
 
@@ -103,7 +105,7 @@ def test_a_hunt_finds_nothing_with_the_options(options, tmp_path, monkeypatch):
 )
 def test_an_option_that_cannot_be_honoured_is_refused(cluster, said):
     with pytest.raises(UsageError, match=said):
-        files.parse(f"capstan: 1\ncluster: {{{cluster}}}\nduration: 1s\nchecks: [converged]", "s.yaml")
+        files.parse(f"capstan: 1\ncluster: {{profile: fast, {cluster}}}\nduration: 1s\nchecks: [converged]", "s.yaml")
 
 
 def test_a_running_cluster_needs_the_same_options():

@@ -30,14 +30,20 @@ checks: [faults-hit]
 """
 LOST_LEADER = """
 capstan: 1
-cluster: {only: store, masters: 5, options: {election: 150ms, heartbeat: 75ms, preVote: false, patience: 1}}
+cluster: {profile: fast, only: store, masters: 5,
+  options: {election: 150ms, heartbeat: 75ms, preVote: false, patience: 1}}
 timeline:
 - {kill: "leader:store", at: AT}
 duration: 2s
 settle: 0s
 checks: [failover]
 """
-SMALL = {"capstan": 1, "cluster": {"masters": 1, "workers": 1}, "duration": 1, "checks": ["steady-state"]}
+SMALL = {
+    "capstan": 1,
+    "cluster": {"profile": "fast", "masters": 1, "workers": 1},
+    "duration": 1,
+    "checks": ["steady-state"],
+}
 
 
 def read(text, place="phases.yaml"):
@@ -94,7 +100,10 @@ def test_a_steady_state_that_is_reached_at_the_turn_of_a_second_does_not_fix_the
     template = {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": "web", "image": "nginx"}]}}
     spec = {"minReadySeconds": 1, "selector": {"matchLabels": {"app": "web"}}, "template": template}
     web = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}, "spec": spec}
-    fields = {"cluster": {**SMALL["cluster"], "objects": [web]}, "steadyState": ["deployment web is rolled out"]}
+    fields = {
+        "cluster": {"profile": "fast", **SMALL["cluster"], "objects": [web]},
+        "steadyState": ["deployment web is rolled out"],
+    }
     scenario = replace(read(SMALL | fields), awaits_recovery=False, settle=0)
     starts = [simulate(scenario, seed).meta.phases["timeline"][0] for seed in range(30)]
     assert distance([each % 0.5 for each in starts], uniform(0, 0.5)) < CRITICAL
@@ -120,7 +129,9 @@ def test_a_hung_container_meets_its_probe_in_any_phase():
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": {"containers": [container]}}
     cluster = {**SMALL["cluster"], "profile": "kubernetes", "objects": [pod]}
     timeline = [{"pause": "pod:web", "at": "1s"}, {"await": "not pod web is Ready"}]
-    scenario = read({**SMALL, "cluster": cluster, "steadyState": ["pod web is Ready"], "timeline": timeline})
+    scenario = read(
+        {**SMALL, "cluster": {"profile": "fast", **cluster}, "steadyState": ["pod web is Ready"], "timeline": timeline}
+    )
     times = [seconds_until_awaited(simulate(replace(scenario, awaits_recovery=False), seed)) for seed in range(40)]
     assert distance(times, uniform(1, 5)) < CRITICAL  # a probe waits 1 s for its answer
 
@@ -161,7 +172,7 @@ def test_a_file_that_names_one_run_keeps_its_shared_phases_also_when_it_is_writt
 @pytest.mark.parametrize("is_other", [False, True])
 def test_a_finding_of_another_release_says_so(tmp_path, capsys, is_other):
     file = tmp_path / "minimal.yaml"
-    file.write_text(json.dumps(SMALL | {"cluster": {"only": "store", "masters": 1}}))
+    file.write_text(json.dumps(SMALL | {"cluster": {"profile": "fast", "only": "store", "masters": 1}}))
     capstan.run(file, world="sim", out=tmp_path / "run")
     if is_other:
         summary = tmp_path / "run/run.json"
@@ -171,7 +182,7 @@ def test_a_finding_of_another_release_says_so(tmp_path, capsys, is_other):
 
 
 def test_the_plan_of_a_hunt_draws_its_phases():
-    scenario = read({"capstan": 1, "cluster": {"only": "store"}, "nemesis": "all"})
+    scenario = read({"capstan": 1, "cluster": {"profile": "fast", "only": "store"}, "nemesis": "all"})
     assert all(for_seed(scenario, seed).draws_phases(seed) for seed in range(3))
 
 

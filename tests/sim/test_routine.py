@@ -24,7 +24,12 @@ THREE_MASTERS = {"masters": 3, "timers": {"heartbeat-interval": "500ms", "electi
 
 
 def scenario(cluster=(), **fields):
-    document = {"capstan": 1, "cluster": SKIPPING | dict(cluster), "standIns": ["*"], "checks": ["steady-state"]}
+    document = {
+        "capstan": 1,
+        "cluster": {"profile": "fast", **(SKIPPING | dict(cluster))},
+        "standIns": ["*"],
+        "checks": ["steady-state"],
+    }
     document |= {"steadyState": ["nodes ready >= 1"], "settle": "0s"}
     return reader.read(yaml.safe_dump(document | fields), "idle.yaml", None, CHECKS)
 

@@ -30,7 +30,15 @@ REGISTER = [{"type": "register", "clients": 2, "rate": 20}]
 
 def scenario(options, folder=None, *, cluster=None, **sections):
     shape = {"only": "store", "options": options, **(cluster or {})}
-    document = {"capstan": 1, "cluster": shape, "duration": "1s", "settle": "0.5s", "checks": ["converged"]}
+    document = {
+        "capstan": 1,
+        "cluster": {"profile": "fast", **shape},
+        "duration": "1s",
+        "settle": "0.5s",
+        "checks": ["converged"],
+    }
+    if "choices" in sections:
+        document["timerPhases"] = "shared"
     return read(json.dumps(document | sections), "test.yaml", folder, CHECKS)
 
 
@@ -43,7 +51,11 @@ def sent(run):
 
 @pytest.mark.parametrize("engine", ["raft", "eventual"])
 def test_showing_changes_no_message_and_is_off_in_a_scenario(engine):
-    fields = {"cluster": {"engine": engine}, "workloads": REGISTER, "timeline": [{"kill": "store-1", "for": "0.3s"}]}
+    fields = {
+        "cluster": {"profile": "fast", "engine": engine},
+        "workloads": REGISTER,
+        "timeline": [{"kill": "store-1", "for": "0.3s"}],
+    }
     plain, shown = (simulate(scenario(options, **fields), 3) for options in ({}, {"show": True}))
     assert sent(plain) == sent(shown)
     assert not states_at(plain)
@@ -99,7 +111,12 @@ def test_an_entry_is_a_short_text(operations, text):
 def test_replicas_of_eventual_show_their_values_and_the_write_that_has_lost():
     timeline = [{"isolate": "master-0", "for": "1s"}]
     workloads = [{"type": "register", "clients": 6, "rate": 20}]
-    fields = {"cluster": {"engine": "eventual"}, "workloads": workloads, "timeline": timeline, "settle": "3s"}
+    fields = {
+        "cluster": {"profile": "fast", "engine": "eventual"},
+        "workloads": workloads,
+        "timeline": timeline,
+        "settle": "3s",
+    }
     first, *others = states = states_at(simulate(scenario({"show": True}, **fields), 1)).values()
     assert first["values"].keys() == first["written"].keys() != set()
     assert all((other["values"], other["written"]) == (first["values"], first["written"]) for other in others)

@@ -11,6 +11,7 @@ _TEXTS = {
     "cut-members": """
 title: Without failover, a member is cut off while one Deployment is scaled and a singleton gets a new image.
 cluster:
+  profile: fast
   masters: 1
   journal: events
   members: {east: {workers: 1}, west: {workers: 1, mode: pull}}
@@ -35,6 +36,7 @@ checks:
     "lost-clusters": """
 title: With failover, the hub's manager is away for longer than a Lease lasts, and later a member is cut off.
 cluster:
+  profile: fast
   masters: 1
   journal: events
   members: {east: {workers: 1, mode: pull}, west: {workers: 1}}

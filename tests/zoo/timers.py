@@ -12,7 +12,7 @@ _POD = pod("x", nodeName="worker-0", tolerations=_TOLERATIONS, terminationGraceP
 _PINNED = json.dumps(workload("Deployment", "web", replicas=1, pod=_POD["spec"]))
 _FRAME = f"""
 capstan: 1
-cluster: {{masters: 1, workers: 2, journal: events, objects: [{_PINNED}]}}
+cluster: {{profile: fast, masters: 1, workers: 2, journal: events, objects: [{_PINNED}]}}
 steadyState: [deployment web is rolled out]
 settle: 0.1s
 checks: [nodes-get-their-grace, {{evicted-by-the-rules: {{within: 1s}}}}, pods-bounded, one-holder-per-lease]
@@ -55,7 +55,7 @@ _MINORITY = f"""
 capstan: 1
 name: minority
 title: A pod goes while a proxy's apiserver is cut off from the other masters.
-cluster: {{masters: 3, workers: 3, journal: events, objects: {_SERVED}}}
+cluster: {{profile: fast, masters: 3, workers: 3, journal: events, objects: {_SERVED}}}
 steadyState: [deployment web is rolled out]
 timeline:
 - partition: master-2 | master-0, master-1
@@ -72,7 +72,7 @@ _SILENT_FOLLOWER = """
 capstan: 1
 name: silent-follower
 title: A follower of the store is cut off for many election timeouts, and comes back.
-cluster: {only: store, masters: 3, journal: events}
+cluster: {profile: fast, only: store, masters: 3, journal: events}
 steadyState: [store is writable]
 timeline:
 - {isolate: "follower:store", for: 3s, blocking: true}

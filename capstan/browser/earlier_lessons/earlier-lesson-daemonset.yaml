@@ -5,6 +5,8 @@ title: 'A lesson: a DaemonSet and a node that is away'
 teaches: |
   A DaemonSet wants one pod on each node, and not a number of pods. It gives none to a node that is lost, never moves one
   to another node, and follows as soon as a node returns or joins.
+timerPhases: shared
+cluster: {profile: fast}
 steadyState:
 - store has a leader
 timeline:

@@ -5,6 +5,7 @@ title: 'A lesson: the leader of the store is cut off'
 teaches: |
   Only a majority can elect a leader and commit a write. The side without one keeps its data consistent by refusing to
   serve, and what it has appended meanwhile is overwritten when the cut heals.
+timerPhases: shared
 cluster:
   profile: kubernetes
 steadyState:

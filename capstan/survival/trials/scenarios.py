@@ -206,6 +206,7 @@ def document_of(
         "title": title,
         "worlds": [setup.options.world],
         "seed": setup.options.seed,
+        "timerPhases": "shared",  # the worst phase of each timer is computed (timer_phases.py)
         **head,
         "workloads": list(clients),
         "steadyState": steady,

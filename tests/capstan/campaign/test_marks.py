@@ -23,7 +23,7 @@ NAMES = [name for marks in CATALOGUE.values() for name in marks]
 LEADER_CUT_OFF = """
 capstan: 1
 name: leader-cut-off
-cluster: {only: store, options: {snapshot_entries: 10, retain_entries: 0}}
+cluster: {profile: fast, only: store, options: {snapshot_entries: 10, retain_entries: 0}}
 workload: {type: register, clients: 3, rate: 30}
 timeline:
   - {at: 0.5s, isolate: {targets: "leader:store"}, for: 2s}

@@ -22,7 +22,7 @@ from tests.capstan.campaign.here import Here
 LARGE = """
 capstan: 1
 name: large
-cluster: {masters: 5, workers: 4}
+cluster: {profile: fast, masters: 5, workers: 4}
 workloads:
 - {type: register, clients: 6, keys: 5, rate: 8}
 - {type: append, clients: 3}
@@ -38,7 +38,7 @@ checks: [linearizable]
 EVENTUAL = """
 capstan: 1
 name: eventual
-cluster: {only: store, engine: eventual}
+cluster: {profile: fast, only: store, engine: eventual}
 workload: {type: register, clients: 4, rate: 6, keys: 3}
 timeline:
 - {loss: {probability: 0.1}, at: 1s, for: 1s}
@@ -213,7 +213,7 @@ def test_a_real_failure_becomes_a_file_that_fails_in_the_same_check() -> None:
 PLANTED = """
 capstan: 1
 name: planted
-cluster: {only: store}
+cluster: {profile: fast, only: store}
 workload: {type: register, clients: 3, rate: 10, keys: 1}
 timeline:
 - {loss: {probability: 0.05}, at: 500ms, for: 1s}

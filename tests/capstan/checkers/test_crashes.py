@@ -114,7 +114,7 @@ def waits(command, between=()):
     objects = [{"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "db"}, "spec": spec}]
     document = {
         "capstan": 1,
-        "cluster": {"masters": 1, "workers": 1, "objects": objects},
+        "cluster": {"profile": "fast", "masters": 1, "workers": 1, "objects": objects},
         "steadyState": {"conditions": ["statefulset db is rolled out"], "after": "25s"},
         "timeline": [{"patch": patch}, {"wait": "1s"}, gated, *between, gated, gated],
         "settle": "0s",

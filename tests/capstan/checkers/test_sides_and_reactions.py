@@ -8,7 +8,7 @@ pytestmark = pytest.mark.slow
 
 STORE = """
 capstan: 1
-cluster: {only: store, masters: 3}
+cluster: {profile: fast, only: store, masters: 3}
 workload: {type: register, rate: 5, %s}
 steadyState: [store is writable]
 settle: 0s
@@ -17,7 +17,7 @@ checks: [%s]
 """
 NGINX = """
 capstan: 1
-cluster: {masters: 1, workers: 2, objects: [deployment-nginx.yaml]}
+cluster: {profile: fast, masters: 1, workers: 2, objects: [deployment-nginx.yaml]}
 steadyState: [deployment nginx ready = 2]
 settle: 0s
 """
@@ -90,7 +90,7 @@ checks: [faults-hit]
 def test_the_store_reacts_only_to_the_loss_of_its_leader(target, never_false):
     text = f"""
 capstan: 1
-cluster: {{only: store, masters: 3}}
+cluster: {{profile: fast, only: store, masters: 3}}
 steadyState: [store is writable]
 timeline: [kill: "one of {target}", await: store is writable]
 checks: [faults-hit]

@@ -25,7 +25,7 @@ def scenario(objects, timeline, checks, cluster=(), **more):
         f"{each['kind'].lower()} {each['metadata']['name']} ready >= 1" for each in objects if "/" in each["apiVersion"]
     ]
     cluster = {"masters": 1, "workers": 3, "dns": False, "objects": objects, **dict(cluster)}
-    document = {"capstan": 1, "cluster": cluster, "steadyState": steady, "duration": 1, **more}
+    document = {"capstan": 1, "cluster": {"profile": "fast", **cluster}, "steadyState": steady, "duration": 1, **more}
     return load(json.dumps({**document, "timeline": [{"wait": "1s"}, *timeline], "checks": checks}, indent=1))
 
 

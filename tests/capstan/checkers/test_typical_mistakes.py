@@ -175,6 +175,7 @@ def test_a_cut_that_was_healed_at_once_names_the_remedy():
 ROLLOUT_AFTER_THE_CUT = """
 capstan: 1
 cluster:
+  profile: fast
   masters: 1
   workers: 3
   objects:

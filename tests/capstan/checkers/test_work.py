@@ -14,7 +14,7 @@ from tests.capstan.controls.test_of_controllers import AGENT, BUDGET, NGINX, exp
 pytestmark = pytest.mark.slow
 SCALE = "scale: {object: deployment/nginx, replicas: 3}"
 STORE = {
-    "cluster": {"only": "store", "masters": 3},
+    "cluster": {"profile": "fast", "only": "store", "masters": 3},
     "workload": {"type": "register", "at": "masters"},
     "duration": "4s",
 }

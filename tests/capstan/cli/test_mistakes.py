@@ -231,6 +231,8 @@ def test_a_name_in_the_place_of_a_kind():
 @pytest.mark.slow
 def test_a_scenario_whose_objects_lack_their_namespace_says_what_to_add(tmp_path, capsys):
     config_map = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: prod}}"
-    (file := tmp_path / "s.yaml").write_text(f"capstan: 1\ncluster: {{objects: [{config_map}]}}\nchecks: [bound-once]")
+    (file := tmp_path / "s.yaml").write_text(
+        f"capstan: 1\ncluster: {{profile: fast, objects: [{config_map}]}}\nchecks: [bound-once]"
+    )
     assert main(["-C", str(tmp_path), "run", str(file), "--world", "sim", "--no-report"]) == 2
     assert 'namespaces "prod" not found; put that Namespace first among the objects' in capsys.readouterr().out

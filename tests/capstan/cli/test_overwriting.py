@@ -29,13 +29,14 @@ from tests.capstan.survival.applications import deployment, service
 pytestmark = pytest.mark.slow
 
 MARK = "the user's own\n"
-STORE = "capstan: 1\nname: s\ncluster: {only: store}\nduration: 1s\nworkload: register\n"
+STORE = "capstan: 1\nname: s\ncluster: {profile: fast, only: store}\nduration: 1s\nworkload: register\n"
 FILES = {
     "s.yaml": f"{STORE}checks: [linearizable]\n",
     "slow.yaml": f"{STORE}checks: [{{latency: {{atMost: 1us}}}}]\n",
     "s.sweep.yaml": "sweep: 1\nscenario: s.yaml\nvary: {settle: [1s]}\n",
     "app.yaml": to_yaml(deployment(), service()),
-    "whole.yaml": "capstan: 1\ncluster: {objects: [app.yaml], add: {teller: {run: 'hosts.py:tell'}}}\nduration: 1s\n"
+    "whole.yaml": "capstan: 1\ncluster: {profile: fast, objects: [app.yaml], "
+    "add: {teller: {run: 'hosts.py:tell'}}}\nduration: 1s\n"
     "workload: register\nchecks: [linearizable]\n",
     "hosts.py": "import helper\n\nasync def tell(host):\n    pass\n",
     "helper.py": "",

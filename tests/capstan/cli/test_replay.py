@@ -11,7 +11,7 @@ pytestmark = pytest.mark.slow
 JOB = """\
 capstan: 1
 name: job
-cluster: {masters: 1, workers: 1}
+cluster: {profile: fast, masters: 1, workers: 1}
 duration: 4s
 timeline:
 - apply:

@@ -14,7 +14,7 @@ pytestmark = pytest.mark.slow
 
 FILE = """\
 capstan: 1
-cluster: {masters: 1, workers: 2, objects: [deployment-nginx.yaml]}
+cluster: {profile: fast, masters: 1, workers: 2, objects: [deployment-nginx.yaml]}
 steadyState: {conditions: [deployment nginx ready = 2], after: 3s}
 duration: 1s
 timeline:

@@ -59,7 +59,12 @@ def scenario(faults, checks, *, types=("set",), pods=1, by_variant=()):
     document = {
         "capstan": 1,
         "worlds": ["proc"],
-        "cluster": {"masters": 1, "workers": pods, "objects": [{"apiVersion": "v1", **each} for each in objects]},
+        "cluster": {
+            "profile": "fast",
+            "masters": 1,
+            "workers": pods,
+            "objects": [{"apiVersion": "v1", **each} for each in objects],
+        },
         "steadyState": [f"pods app=db ready = {pods}"],
         "workloads": [{"type": type, "timeout": "30s", "client": client} for type in types],
         "timeline": [

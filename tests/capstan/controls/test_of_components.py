@@ -20,7 +20,8 @@ WEB = "labels: {app: web}"
 TEXTS = {
     "scheduler": f"""
 cluster:
-  {{masters: 1, workers: 3, dns: false, journal: events, capacity: {{worker-0: {{cpu: 1}}}},
+  {{profile: fast,
+   masters: 1, workers: 3, dns: false, journal: events, capacity: {{worker-0: {{cpu: 1}}}},
    objects: [{pod("a", FIRST, LARGE)}]}}
 steadyState: [pod a is Ready]
 timeline:
@@ -41,6 +42,7 @@ checks:
 """,
     "kubelet": f"""
 cluster:
+  profile: fast
   masters: 1
   workers: 1
   dns: false
@@ -72,6 +74,7 @@ checks:
 """,
     "proxy": f"""
 cluster:
+  profile: fast
   masters: 1
   workers: 2
   dns: false
@@ -98,7 +101,7 @@ duration: 7s
 checks: [proxies-follow, policies-follow, deletion-announced, finalizers-held]
 """,
     "watches": """
-cluster: {masters: 3, workers: 0, dns: false, journal: events}
+cluster: {profile: fast, masters: 3, workers: 0, dns: false, journal: events}
 workload: {type: objects}
 timeline: [wait: 1s, {pause: apiserver-0, for: 2s}, wait: 3s]
 duration: 4s
@@ -106,7 +109,8 @@ checks: [watch-tells-all, observer-never-goes-back]
 """,
     "lost-member": """
 cluster:
-  {masters: 1, dns: false, journal: events, members: {east: {workers: 1}, west: {workers: 1}}, failover: true,
+  {profile: fast,
+   masters: 1, dns: false, journal: events, members: {east: {workers: 1}, west: {workers: 1}}, failover: true,
    objects: [federation-web.yaml]}
 steadyState: [deployment web is rolled out]
 timeline:
@@ -124,7 +128,8 @@ checks:
 """,
     "lost-hub": """
 cluster:
-  {masters: 1, dns: false, journal: events, members: {east: {workers: 1, mode: pull}, west: {workers: 1}},
+  {profile: fast,
+   masters: 1, dns: false, journal: events, members: {east: {workers: 1, mode: pull}, west: {workers: 1}},
    objects: [federation-web.yaml, federation-singleton.yaml]}
 steadyState: [deployment web is rolled out, deployment billing is rolled out]
 timeline:
@@ -173,7 +178,7 @@ def test_each_check_fails_in_nine_of_ten_seeds(name):
 
 def test_a_check_whose_mechanism_had_nothing_to_do_gets_no_control():
     text = f"""
-cluster: {{masters: 1, workers: 2, dns: false, objects: [{pod("a")}]}}
+cluster: {{profile: fast, masters: 1, workers: 2, dns: false, objects: [{pod("a")}]}}
 steadyState: [pod a is Ready]
 timeline: [restart: scheduler-0, wait: 2s, apply: {pod("b")}]
 duration: 3s
@@ -186,7 +191,8 @@ checks: [taints-respected, placed-as-asked, no-overcommit, bound-to-what-is, one
 def test_a_cut_that_is_too_short_for_a_failover_does_not_test_a_singleton():
     text = """
 cluster:
-  {masters: 1, dns: false, members: {east: {workers: 1}, west: {workers: 1}}, objects: [federation-singleton.yaml]}
+  {profile: fast,
+   masters: 1, dns: false, members: {east: {workers: 1}, west: {workers: 1}}, objects: [federation-singleton.yaml]}
 steadyState: [deployment billing is rolled out]
 timeline: [{partition: "cluster:hub | cluster:east", for: 0.6s}, wait: 2s]
 duration: 2s

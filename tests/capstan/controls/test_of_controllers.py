@@ -22,7 +22,7 @@ def job(seconds, **more):
 def experiment(objects, steady, timeline, checks, masters=1, workers=2, profile="fast", **more):
     cluster = {"masters": masters, "workers": workers, "dns": False, "profile": profile, "objects": objects}
     parts = {"steadyState": [steady], "timeline": yaml.safe_load(timeline), "checks": yaml.safe_load(f"[{checks}]")}
-    return yaml.safe_dump({"capstan": 1, "title": "A test", "cluster": cluster, **parts, **more})
+    return yaml.safe_dump({"capstan": 1, "title": "A test", "cluster": {"profile": "fast", **cluster}, **parts, **more})
 
 
 NGINX, AGENT, NOTES = "deployment-nginx.yaml", "daemonset-log-agent.yaml", "statefulset-notes.yaml"

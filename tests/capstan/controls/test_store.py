@@ -15,7 +15,7 @@ from tests.capstan.controls.playing import checks_of, load, naming, play, with_c
 def experiment(workload, faults, checks, engine="raft"):
     return f"""
         capstan: 1
-        cluster: {{only: store, masters: 3, engine: {engine}}}
+        cluster: {{profile: fast, only: store, masters: 3, engine: {engine}}}
         workloads: [{workload}]
         steadyState: {{conditions: [store is writable], after: 3s}}
         timeline: [{{wait: 2s}}, {faults}]

@@ -15,6 +15,7 @@ from tests.capstan.controls.playing import load
 FILE = """\
 capstan: 1
 cluster:
+  profile: fast
   objects:
   - {apiVersion: v1, kind: ConfigMap, metadata: {name: db}, data: {sync: always}}
   - apiVersion: v1

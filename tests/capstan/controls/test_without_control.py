@@ -89,7 +89,7 @@ def test_a_planted_bug_of_the_store_turns_it_red(check, monkeypatch):
     bug, workload, timeline = OF_STORE[check]
     scenario = load(f"""
         capstan: 1
-        cluster: {{only: store, masters: 3}}
+        cluster: {{profile: fast, only: store, masters: 3}}
         workload: {{rate: 20, type: {workload}}}
         timeline: [{timeline}]
         duration: 3s

@@ -18,7 +18,14 @@ def replayed(folder, timeline):
     """Returns the entries of the replay, which is read without the files that the scenario names."""
     (folder / "pod.yaml").write_text(json.dumps(POD))
     workload = {"type": "set", "client": {"command": ["true"]}}
-    document = {"capstan": 1, "worlds": ["proc"], "workload": workload, "timeline": timeline, "checks": ["set"]}
+    document = {
+        "capstan": 1,
+        "cluster": {"profile": "fast"},
+        "worlds": ["proc"],
+        "workload": workload,
+        "timeline": timeline,
+        "checks": ["set"],
+    }
     scenario = reader.read(json.dumps(document), "a.yaml", folder, CHECKS)
     text = bundle._replay(scenario, next(filter(tries_states, walk_steps(scenario.timeline))), scenario.checks[1:])
     (folder / "pod.yaml").unlink()
@@ -43,7 +50,16 @@ def test_without_a_set_up_only_the_state_is_tried(tmp_path):
 def test_a_worker_that_reads_only_the_text_of_a_replay_finds_its_bundle(tmp_path):
     workload = {"type": "set", "client": {"command": ["true"]}}
     timeline = [{"sequence": [{"crashPoint": "pod:db", "state": "."}]}]
-    text = json.dumps({"capstan": 1, "worlds": ["proc"], "workload": workload, "timeline": timeline, "checks": ["set"]})
+    text = json.dumps(
+        {
+            "capstan": 1,
+            "cluster": {"profile": "fast"},
+            "worlds": ["proc"],
+            "workload": workload,
+            "timeline": timeline,
+            "checks": ["set"],
+        }
+    )
     scenario = with_absolute_bundles(reader.read(text, str(tmp_path / "replay.yaml"), tmp_path, CHECKS))
     [sequence] = reader.read(writer.dump(scenario), "scenario.yaml", None, CHECKS).timeline
     assert bundle_of(sequence.steps[0]) == tmp_path

@@ -13,8 +13,8 @@ from capstan.scenario.targets.target import parse as target
 from cluster.sim import SimWorld
 from cluster.world.interface import eventually
 
-STORE = ClusterShape(only="store")
-CLUSTER = ClusterShape(masters=3, workers=3)
+STORE = ClusterShape(only="store", profile="fast")
+CLUSTER = ClusterShape(masters=3, workers=3, profile="fast")
 NGINX: Mapping[str, Any] = {
     "apiVersion": "apps/v1",
     "kind": "Deployment",

@@ -24,7 +24,7 @@ def evaluations(monkeypatch, other_pods):
     waits = [{"await": WAITS[0]}, {"sequence": [{"await": text} for text in WAITS[1:]]}]
     document = {
         "capstan": 1,
-        "cluster": {"masters": 1, "workers": 1, "objects": objects},
+        "cluster": {"profile": "fast", "masters": 1, "workers": 1, "objects": objects},
         "steadyState": ["pods ready >= 2"],
         "timeline": [{"cordon": "workers", "for": "100ms"}, {"wait": "200ms"}, {"parallel": [*waits, *scales]}],
         "duration": "4s",

@@ -11,6 +11,7 @@ from cluster.base.errors import UsageError
 SCENARIO = """
 capstan: 1
 cluster:
+  profile: fast
   masters: 1
   workers: 3
   zones: [a, a, b]

@@ -16,9 +16,10 @@ from tests.capstan.execution.test_verdicts import NGINX, play
 
 pytestmark = pytest.mark.slow
 
-ONE_MASTER = "cluster: {masters: 1, workers: 2}\n"
+ONE_MASTER = "cluster: {profile: fast, masters: 1, workers: 2}\n"
 SHOP = """\
 cluster:
+  profile: fast
   masters: 1
   workers: 2
   objects:

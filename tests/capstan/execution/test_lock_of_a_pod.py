@@ -10,7 +10,7 @@ from cluster.base.errors import UsageError
 from tests.capstan.execution.test_verdicts import play
 
 HEAD = """\
-cluster: {masters: 1, workers: 2}
+cluster: {profile: fast, masters: 1, workers: 2}
 workload: {type: lock, clients: 2, keys: 1, rate: 5, at: [workers], options: {pods: app=db, seconds: 2}}
 """
 

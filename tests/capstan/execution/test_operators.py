@@ -37,7 +37,12 @@ NOTE = [str(SHIPPED / "operator/manifests/crds/notes.yaml"), thing("example.com/
 
 def scenario_of(timeline=(), folder=None, **cluster):
     steady = ["pods are Ready"] if any("containers" in str(each) for each in cluster.get("objects", ())) else []
-    document = {"capstan": 1, "cluster": {"masters": 1, "workers": 1, **cluster}, "timeline": timeline, "settle": 0}
+    document = {
+        "capstan": 1,
+        "cluster": {"profile": "fast", "masters": 1, "workers": 1, **cluster},
+        "timeline": timeline,
+        "settle": 0,
+    }
     document |= {"steadyState": {"conditions": ["all nodes are Ready", *steady], "within": 5}, "duration": 3}
     return read(json.dumps({**document, "checks": ["steady-state"]}), "s.yaml", folder, CHECKS)
 

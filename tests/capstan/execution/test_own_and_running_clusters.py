@@ -25,7 +25,9 @@ SMALL = ClusterSpec(masters=1, workers=1)
 
 
 def scenario(**fields):
-    return files.parse(yaml.safe_dump({"capstan": 1, "checks": ["bound-once"], **fields}), "s.yaml")
+    return files.parse(
+        yaml.safe_dump({"capstan": 1, "cluster": {"profile": "fast"}, "checks": ["bound-once"], **fields}), "s.yaml"
+    )
 
 
 def converted(given):
@@ -43,9 +45,9 @@ def test_a_file_of_chaos_mesh_runs_on_a_cluster_of_one_master():
 @pytest.mark.parametrize(
     ("fields", "why"),
     [
-        ({"cluster": {"masters": 3}}, "needs 3 masters, which"),
-        ({"cluster": {"workers": 3}}, "needs 3 workers, which"),
-        ({"cluster": {"dns": True}}, "needs `up --dns`"),
+        ({"cluster": {"profile": "fast", "masters": 3}}, "needs 3 masters, which"),
+        ({"cluster": {"profile": "fast", "workers": 3}}, "needs 3 workers, which"),
+        ({"cluster": {"profile": "fast", "dns": True}}, "needs `up --dns`"),
         ({"timeline": [{"kill": "store-2"}]}, "store-2"),
         ({"timeline": [{"sequence": [{"partition": "worker-0 | worker-1"}]}]}, "worker-1"),
         ({"timeline": [{"partition": {"shape": "bridge", "of": "masters"}}]}, "divides at least"),
@@ -76,12 +78,12 @@ def has_names(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("fields", "names"),
     [
-        ({"cluster": {"objects": [pod()]}}, False),
-        ({"cluster": {"objects": [pod()], "dns": True}}, True),
-        ({"cluster": {"objects": [pod(image="shop:1")]}}, True),
-        ({"cluster": {"objects": [pod(image="shop:1")], "dns": False}}, False),
-        ({"cluster": {"objects": [pod(image="shop:1")], "pack": 2}}, False),
-        ({"cluster": {"objects": [pod(env=[{"name": "DB", "value": "db"}])]}}, True),
+        ({"cluster": {"profile": "fast", "objects": [pod()]}}, False),
+        ({"cluster": {"profile": "fast", "objects": [pod()], "dns": True}}, True),
+        ({"cluster": {"profile": "fast", "objects": [pod(image="shop:1")]}}, True),
+        ({"cluster": {"profile": "fast", "objects": [pod(image="shop:1")], "dns": False}}, False),
+        ({"cluster": {"profile": "fast", "objects": [pod(image="shop:1")], "pack": 2}}, False),
+        ({"cluster": {"profile": "fast", "objects": [pod(env=[{"name": "DB", "value": "db"}])]}}, True),
         ({"timeline": [{"sequence": [{"apply": {"object": pod(command=["wget", "web"])}}]}]}, True),
     ],
 )

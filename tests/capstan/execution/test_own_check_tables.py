@@ -43,7 +43,7 @@ if __name__ == "__main__":
 NODE = f"async def run(host):\n    host.show(word='{PASSWORD}')\n    host.decide('began', note='{PASSWORD}')\n"
 SECRET = f"{{apiVersion: v1, kind: Secret, metadata: {{name: s}}, stringData: {{word: {PASSWORD}}}}}"
 CLUSTER = """
-cluster: {masters: 1, workers: 2, objects: [deployment-nginx.yaml, secret.yaml], add: {node: node.py}}
+cluster: {profile: fast, masters: 1, workers: 2, objects: [deployment-nginx.yaml, secret.yaml], add: {node: node.py}}
 workload: [{type: register, clients: 1, rate: 1}, {type: watch, clients: 2, rate: 2}]
 steadyState: [deployment nginx ready = 2]
 timeline:
@@ -51,7 +51,7 @@ timeline:
 - {poweroff: one of nodes-of:app=nginx, at: 1s, for: 4s}
 duration: 6s
 """
-STORE = 'cluster: {only: store, masters: 3}\ntimeline: [{kill: "leader:store"}]\nduration: 2s'
+STORE = 'cluster: {profile: fast, only: store, masters: 3}\ntimeline: [{kill: "leader:store"}]\nduration: 2s'
 
 
 @pytest.fixture
@@ -84,7 +84,7 @@ def test_a_function_and_a_command_get_the_rows_of_export(play, tmp_path):
 
 @pytest.mark.fast
 def test_the_example_of_the_manual_has_its_measure_also_when_the_folder_is_judged(play, tmp_path):
-    body = "cluster: {masters: 1, workers: 1, objects: [deployment-nginx.yaml]}\n"
+    body = "cluster: {profile: fast, masters: 1, workers: 1, objects: [deployment-nginx.yaml]}\n"
     body += "steadyState: [deployment nginx ready = 2]\ntimeline: [restart: one of pods:app=nginx]\nduration: 2s"
     result = play(body, "name: mine, run: manual.py:restarts")
     assert (result.outcome, result.checks[0].finding.about) == ("holds", "cluster")

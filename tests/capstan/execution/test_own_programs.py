@@ -57,7 +57,9 @@ def scenario(tmp_path):
     (tmp_path / "mine.py").write_text(MINE)
 
     def scenario(checks, workload="register", cluster="only: store"):
-        text = f"capstan: 1\nchecks: [{checks}]\nworkload: {workload}\ncluster: {{masters: 1, {cluster}}}\n"
+        text = (
+            f"capstan: 1\nchecks: [{checks}]\nworkload: {workload}\ncluster: {{profile: fast, masters: 1, {cluster}}}\n"
+        )
         return read(text + "duration: 2s\nsettle: 0s", "s.yaml", tmp_path, CHECKS)
 
     return scenario

@@ -29,6 +29,7 @@ capstan: 1
 name: guarded
 title: Only private addresses are let in
 cluster:
+  profile: fast
   masters: 1
   workers: 1
   objects:

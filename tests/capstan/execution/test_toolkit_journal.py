@@ -12,7 +12,7 @@ from capstan.scenario.reader import read
 SCENARIO = """\
 capstan: 1
 title: A follower dies
-cluster: {only: store}
+cluster: {profile: fast, only: store}
 workload: register
 steadyState: [store has a leader]
 timeline:

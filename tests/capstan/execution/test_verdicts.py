@@ -18,13 +18,13 @@ from cluster.sim import SimWorld
 pytestmark = pytest.mark.slow
 
 NGINX = """\
-cluster: {masters: 1, workers: 2, objects: [deployment-nginx.yaml]}
+cluster: {profile: fast, masters: 1, workers: 2, objects: [deployment-nginx.yaml]}
 steadyState:
   after: 1s
   conditions:
   - deployment nginx is rolled out
 """
-STORE = "cluster: {only: store}\n"
+STORE = "cluster: {profile: fast, only: store}\n"
 
 
 def play(head, *entries, checks="bound-once", duration="2s"):
@@ -183,7 +183,7 @@ def test_a_wait_is_unknown_while_the_observer_lacks_the_write():
 @pytest.mark.parametrize("fault", ["partition: apiserver-0 | members", "pause: apiserver-0", "isolate: master-0"])
 def test_never_does_not_hold_because_the_observer_is_cut_off(fault):
     never = "{await: node worker-0 is NotReady, expect: never, within: 12s}"
-    run, _ = play("cluster: {workers: 2}\n", fault, "poweroff: worker-0", never)
+    run, _ = play("cluster: {profile: fast, workers: 2}\n", fault, "poweroff: worker-0", never)
     assert moment(run, "await").outcome == "violated"
 
 
@@ -226,7 +226,7 @@ def test_a_jitter_alone_spreads_the_delay():
 def test_a_workload_may_have_any_name():
     names = ("Käufer am Abend", "Köufer am Abend", "顧客", "Shop_A", "x" * 300)
     workloads = "".join(f"- {{type: objects, name: {name}, clients: 2}}\n" for name in names)
-    run, _ = play(f"cluster: {{masters: 1, workers: 0}}\nworkloads:\n{workloads}", "wait: 1s")
+    run, _ = play(f"cluster: {{profile: fast, masters: 1, workers: 0}}\nworkloads:\n{workloads}", "wait: 1s")
     clients = {o.client for o in run.operations}
     assert len(clients) == len(names)
     assert all(re.fullmatch(r"[a-zA-Z0-9][a-zA-Z0-9._-]{0,99}", client) for client in clients)

@@ -136,6 +136,7 @@ def test_a_member_fails_over_as_predicted_if_its_agent_can_still_send_to_the_hub
     text = f"""
     capstan: 1
     cluster:
+      profile: fast
       members: {{east: {{workers: 1}}, west: {{workers: 1, mode: pull}}}}
       failover: true
       journal: events

@@ -32,6 +32,7 @@ checks: [faults-hit]
 duration: 1s
 settle: 0s
 cluster:
+  profile: fast
   masters: 1
   members:
     east: {workers: 2, objects: [deployment-nginx.yaml]}
@@ -353,12 +354,12 @@ def test_a_mistake_in_a_federation_is_refused_with_a_remedy(text, problem, remed
 @pytest.mark.parametrize(
     ("text", "problem"),
     [
-        ("cluster: {failover: true}", "failover is for a federation"),
-        ("cluster: {members: 2}", "members have names"),
-        ("cluster: {members: []}", "a federation without members"),
-        ("cluster: {members: [a, a]}", "a member stands twice"),
-        ("cluster: {members: [a, b, c, d, e, f, g, h, i, j, k]}", "11 members are too many"),
-        (f"cluster: {{objects: [{json.dumps(POLICY)}]}}", "a PropagationPolicy needs a federation"),
+        ("cluster: {profile: fast, failover: true}", "failover is for a federation"),
+        ("cluster: {profile: fast, members: 2}", "members have names"),
+        ("cluster: {profile: fast, members: []}", "a federation without members"),
+        ("cluster: {profile: fast, members: [a, a]}", "a member stands twice"),
+        ("cluster: {profile: fast, members: [a, b, c, d, e, f, g, h, i, j, k]}", "11 members are too many"),
+        (f"cluster: {{profile: fast, objects: [{json.dumps(POLICY)}]}}", "a PropagationPolicy needs a federation"),
         ("timeline: [{poweroff: 'cluster:east'}]", "this is no federation"),
         ("timeline: [{kill: store-0, cluster: east}]", "this is no federation"),
         ("timeline: [{kill: 'kind:federation-manager'}]", "has no federation-manager"),

@@ -21,6 +21,7 @@ WEB = """
 SCENARIO = f"""
 capstan: 1
 cluster:
+  profile: fast
   masters: 1
   members:
     east:

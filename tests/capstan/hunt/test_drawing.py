@@ -20,6 +20,7 @@ pytestmark = pytest.mark.slow
 
 SHOP = """
 cluster:
+  profile: fast
   objects:
   - apiVersion: apps/v1
     kind: Deployment
@@ -73,10 +74,10 @@ def test_every_theme_and_fault_is_drawn_and_gives_a_valid_scenario(name):
 @pytest.mark.parametrize(
     "text",
     [
-        "cluster: {masters: 1, workers: 0}",
-        "cluster: {masters: 2, workers: 1, addons: [cloud], engine: eventual}",
-        "cluster: {members: {solo: {workers: 0}}}",
-        "cluster: {members: [a, b], objects: [federation-web.yaml]}",
+        "cluster: {profile: fast, masters: 1, workers: 0}",
+        "cluster: {profile: fast, masters: 2, workers: 1, addons: [cloud], engine: eventual}",
+        "cluster: {profile: fast, members: {solo: {workers: 0}}}",
+        "cluster: {profile: fast, members: [a, b], objects: [federation-web.yaml]}",
         "timeline: [{kill: store-2, for: 30s}]",
         "workload: register\nchecks: [linearizable]",
         SHOP % 2,
@@ -105,7 +106,10 @@ def test_a_move_stays_as_it_is_when_another_is_taken_away():
 
 @pytest.mark.parametrize("written_again", [False, True])
 def test_what_the_file_states_is_not_drawn_even_if_it_is_the_default(written_again):
-    cluster = "cluster: {masters: 3, journal: messages, failover: false, members: {east: {mode: push}, west: null}}"
+    cluster = (
+        "cluster: {profile: fast, masters: 3, journal: messages, failover: false, "
+        "members: {east: {mode: push}, west: null}}"
+    )
     given = scenario(f"{cluster}\nsettle: 2s\nchecks: [clusters-converge]\nnemesis: {{lanes: 1, for: 30s}}")
     given = read(dump(given), "x.yaml") if written_again else given
     drawn = [for_seed(given, seed) for seed in range(8)]
@@ -163,9 +167,15 @@ def test_real_processes_get_only_what_is_possible_there():
         ("nemesis: {for: 2h}", "at most 60m"),
         ("nemesis: {for: 1h, calm: 0s, themes: [rollouts]}", "over 2,000 faults.*a shorter `for`"),
         ("nemesis: {addChecks: false}", "nothing to check"),
-        ("cluster: {workers: 2}\nnemesis: {federation: true}", "the members are drawn"),
-        ("cluster: {workers: 0}\nnemesis: {themes: [nodes]}", "none of its faults is possible in this cluster"),
-        ("cluster: {workers: 0}\nnemesis: {themes: [mixed, nodes]}", "no fault of nodes is possible here"),
+        ("cluster: {profile: fast, workers: 2}\nnemesis: {federation: true}", "the members are drawn"),
+        (
+            "cluster: {profile: fast, workers: 0}\nnemesis: {themes: [nodes]}",
+            "none of its faults is possible in this cluster",
+        ),
+        (
+            "cluster: {profile: fast, workers: 0}\nnemesis: {themes: [mixed, nodes]}",
+            "no fault of nodes is possible here",
+        ),
         ("checks: [list-append]\nnemesis: all", "x.yaml:3: with the plan of seed 0:.*list-append has nothing"),
     ],
 )

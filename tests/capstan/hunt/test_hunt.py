@@ -26,7 +26,7 @@ pytestmark = pytest.mark.slow
 
 STORE = """
 capstan: 1
-cluster: {only: store, masters: 3}
+cluster: {profile: fast, only: store, masters: 3}
 workload: {type: register, clients: 2, keys: 1}
 settle: 1s
 checks: [linearizable]

@@ -90,7 +90,7 @@ def test_availability_is_not_due_if_the_file_leaves_its_theme_out():
 
 
 def test_the_opening_obeys_without():
-    text = "cluster: {only: store}\nnemesis: {themes: [votes], for: 1s, without: [%s]}"
+    text = "cluster: {profile: fast, only: store}\nnemesis: {themes: [votes], for: 1s, without: [%s]}"
     assert "clockDrift" in actions(for_seed(scenario(text % "pause"), 1))
     assert "clockDrift" not in actions(for_seed(scenario(text % "clockDrift"), 1))
     for more in ("", ", federation: true, themes: [links]"):
@@ -100,7 +100,7 @@ def test_the_opening_obeys_without():
 
 def test_the_list_has_the_drift_and_only_faults_that_the_engine_has():
     def listed(engine):
-        themes = possible_faults(scenario(f"cluster: {{only: store, engine: {engine}}}\nnemesis: all"))
+        themes = possible_faults(scenario(f"cluster: {{profile: fast, only: store, engine: {engine}}}\nnemesis: all"))
         return {name for names in themes.values() for name in names}
 
     assert {"clockDrift", "ambush-rivals", "member-joins"} <= listed("raft") - listed("eventual")
@@ -152,7 +152,7 @@ settle: 0s
 @pytest.mark.slow
 @pytest.mark.parametrize("schedule", ["", "pct:2"])
 def test_a_shrunk_plan_needs_no_schedule_but_the_users_which_its_file_names(schedule):
-    drawn = for_seed(scenario("cluster: {only: store}\nnemesis: {for: 1s, lanes: 1}"), 0)
+    drawn = for_seed(scenario("cluster: {profile: fast, only: store}\nnemesis: {for: 1s, lanes: 1}"), 0)
     here = Here(lambda task: (violates(task.seed, "a") if task.variant["schedule"] else holds(task.seed), ()))
     shrinker = Shrinker(here, violates(0, "a"), "x.yaml", ".")
     found = shrinker.shrink(FailingCase(drawn, 0, schedule), None).failing
@@ -177,7 +177,7 @@ def test_shrinking_does_not_wait_for_a_run_beyond_its_time_nor_take_that_of_an_e
 
     stuck = Stuck(lambda task: (violates(0, "a"), ()))
     monkeypatch.setattr(shrink, "time", stuck)
-    drawn = for_seed(scenario("cluster: {only: store}\nnemesis: {for: 1s}"), 0)
+    drawn = for_seed(scenario("cluster: {profile: fast, only: store}\nnemesis: {for: 1s}"), 0)
     shrinker = Shrinker(stuck, violates(0, "a"), "x.yaml", ".")
     shrinker.seconds = 2.5
     found = shrinker.shrink(FailingCase(drawn, 0), None)
@@ -202,7 +202,7 @@ def test_the_summary_for_own_objects_sums_up_what_was_never_reached():
 
 def test_a_theme_of_another_kind_of_system_is_called_so():
     with pytest.raises(UsageError, match="a store has no theme 'nodes'; it is a theme of a whole cluster"):
-        validate(scenario("cluster: {only: store}\nnemesis: {themes: [nodes]}"))
+        validate(scenario("cluster: {profile: fast, only: store}\nnemesis: {themes: [nodes]}"))
 
 
 def test_an_option_for_pods_is_refused_for_a_store(capsys):

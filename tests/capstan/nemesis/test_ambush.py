@@ -18,7 +18,7 @@ from capstan.scenario.cluster_options import inspection
 from cluster.base.errors import UsageError
 from cluster.sim import SimWorld
 
-STORE = "{only: store, options: {heartbeat: 50ms, election: 200ms, maxAppendBytes: 200, patience: 1}}"
+STORE = "{profile: fast, only: store, options: {heartbeat: 50ms, election: 200ms, maxAppendBytes: 200, patience: 1}}"
 MIXED = "{type: mixed, clients: 2, rate: 15}"
 
 
@@ -80,7 +80,7 @@ def test_each_way_finds_its_moment_and_leaves_nothing_behind(way):
     ],
 )
 def test_an_entry_that_misses_says_why(entries, masters, effect):
-    run, verdict = play(*entries, cluster=f"{{only: store, masters: {masters}}}")
+    run, verdict = play(*entries, cluster=f"{{profile: fast, only: store, masters: {masters}}}")
     assert (run.strikes[-1].effect, verdict.outcome) == (effect, "unknown")
 
 
@@ -156,8 +156,12 @@ def test_a_store_that_has_lost_its_majority_does_not_recover():
 @pytest.mark.parametrize(
     ("entries", "parts", "words"),
     [
-        (["ambush: vote"], {"cluster": "{only: store, engine: eventual}", "workload": "register"}, "engine"),
-        ([], {"cluster": "{only: store, engine: raftos}"}, "use the workloads register"),
+        (
+            ["ambush: vote"],
+            {"cluster": "{profile: fast, only: store, engine: eventual}", "workload": "register"},
+            "engine",
+        ),
+        ([], {"cluster": "{profile: fast, only: store, engine: raftos}"}, "use the workloads register"),
         ([], {"cluster": "{members: [east]}"}, "not possible with a federation"),
         ([], {"workload": "{type: mixed, clients: 1}"}, "clients: 2"),
         ([], {"workload": "{type: mixed, reads: lease}"}, "readers: 1"),

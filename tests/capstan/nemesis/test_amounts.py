@@ -40,7 +40,7 @@ def test_a_share_rounded_up(percent: int, count: int, wanted: int) -> None:
 SCENARIO = """\
 capstan: 1
 checks: [bound-once]
-cluster: {objects: [deployment-nginx.yaml]}
+cluster: {profile: fast, objects: [deployment-nginx.yaml]}
 steadyState: [deployment nginx is rolled out]
 timeline:
 - scale: {object: deployment/nginx, replicas: 4}

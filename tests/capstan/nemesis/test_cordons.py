@@ -58,7 +58,9 @@ def test_a_node_is_cordoned_as_long_as_a_cordon_is_listed(cluster, action, first
 def test_a_run_takes_over_a_cordon_that_ends_during_its_drain(cluster):
     cluster.fault("cordon", "worker-0", lasting="5s")
     timeline = "[{drain: worker-0}, {await: node worker-0 is cordoned, within: 1s, at: 10s}]"
-    run = cluster.run(f"{{capstan: 1, cluster: {{masters: 1}}, timeline: {timeline}, checks: [faults-hit]}}").run
+    run = cluster.run(
+        f"{{capstan: 1, cluster: {{profile: fast, masters: 1}}, timeline: {timeline}, checks: [faults-hit]}}"
+    ).run
     assert [moment.outcome for moment in run.moments if moment.role == "await"] == ["ok"]
     assert cordoned(cluster) == []
 
@@ -86,7 +88,10 @@ def test_a_fault_that_was_undone_by_hand_does_not_end_a_later_one(cluster):
 
 def states_in_own_cluster(timeline):
     """Returns each time at which worker-0 has changed, in whole seconds of the timeline, and whether it is cordoned."""
-    text = f"capstan: 1\ncluster: {{masters: 1, workers: 1}}\nduration: 7s\ntimeline: {timeline}\nchecks: [faults-hit]"
+    text = (
+        f"capstan: 1\ncluster: {{profile: fast, masters: 1, workers: 1}}\nduration: 7s\n"
+        f"timeline: {timeline}\nchecks: [faults-hit]"
+    )
     run = capstan.run(text, world="sim").run
     states, was_cordoned = [], False
     for event in (event for event in run.events if event.kind == "Node"):

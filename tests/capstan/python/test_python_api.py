@@ -229,7 +229,7 @@ def test_a_strike_returns_its_evidence_and_raises_what_failed(cluster):
 SCENARIO = """
     capstan: 1
     title: A pause
-    cluster: {masters: 1, workers: 1}
+    cluster: {profile: fast, masters: 1, workers: 1}
     workload: register
     timeline: [{pause: %s, for: 1s}]
     checks: [linearizable, faults-hit]

@@ -22,7 +22,7 @@ MANUAL = (Path(__file__).resolve().parents[3] / "docs/reference/data.md").read_t
 SECRET = "{apiVersion: v1, kind: Secret, metadata: {name: s}, stringData: {word: hunter2hunter2, pin: '918273645'}}"
 LOST_WORKER = """
 capstan: 1
-cluster: {masters: 1, workers: 3, objects: [deployment-nginx.yaml, secret.yaml], add: {node: node.py}}
+cluster: {profile: fast, masters: 1, workers: 3, objects: [deployment-nginx.yaml, secret.yaml], add: {node: node.py}}
 workload: [{type: register, clients: 1, rate: 1}, {type: watch, clients: 2, rate: 2}]
 steadyState: [deployment nginx ready = 2]
 timeline:

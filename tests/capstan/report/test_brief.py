@@ -131,7 +131,13 @@ def test_the_reference_has_the_keys_in_the_order_of_their_ranks():
 @pytest.mark.slow
 def test_run_and_check_leave_the_rest_to_details(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
-    scenario = {"capstan": 1, "workloads": [{"type": "register"}], "duration": "1s", "checks": ["linearizable"]}
+    scenario = {
+        "capstan": 1,
+        "cluster": {"profile": "fast"},
+        "workloads": [{"type": "register"}],
+        "duration": "1s",
+        "checks": ["linearizable"],
+    }
     Path("s.yaml").write_text(json.dumps(scenario))
 
     def printed(*words):

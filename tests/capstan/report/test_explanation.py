@@ -53,7 +53,10 @@ def service(name, app, target=80):
 
 
 def play(objects, rest):
-    text = f"capstan: 1\ncluster:\n  masters: 1\n  workers: 2\n  zones: [a, b]\n  objects:\n{objects}{rest}"
+    text = (
+        "capstan: 1\ncluster:\n  profile: fast\n  masters: 1\n  workers: 2\n  zones: [a, b]\n"
+        f"  objects:\n{objects}{rest}"
+    )
     scenario = read(text, "s.yaml", None, CHECKS)
     return scenario, simulate(scenario, 1)
 

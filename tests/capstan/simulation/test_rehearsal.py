@@ -7,7 +7,10 @@ from capstan.scenario import files, writer
 from capstan.simulation.rehearsal import load, rehearse
 from cluster.base.errors import UsageError
 
-STORE = "capstan: 1\ncluster: {only: store}\nduration: 1s\nsettle: 100ms\nchecks: [one-leader-per-term]\n"
+STORE = (
+    "capstan: 1\ntimerPhases: shared\ncluster: {profile: fast, only: store}\n"
+    "duration: 1s\nsettle: 100ms\nchecks: [one-leader-per-term]\n"
+)
 HOSTS = """
 import asyncio
 

@@ -195,7 +195,7 @@ NEIGHBOURS = {
     "values": ("kind: Deployment\ningress:\n  apiVersion: v1", "no manifest"),
     "grafana": ("apiVersion: 1\ndatasources: []", "no manifest"),
     "compose": ("services:\n  web: {image: nginx}", "Compose"),
-    "scenario": ("capstan: 1\ncluster:\n  objects:\n  - apiVersion: v1", "scenario"),
+    "scenario": ("capstan: 1\ncluster:\n  profile: fast\n  objects:\n  - apiVersion: v1", "scenario"),
     "steps": (yaml.safe_dump_all([thing("example.test/v1", "Database"), {"expect": 1}]), "no manifest"),
     "garbled": ("apiVersion: [\n", "no manifest"),
     "latin": ("apiVersion: 1\ntitle: caf\xe9", "no manifest"),

@@ -35,7 +35,7 @@ from capstan.sweeps.plots import read_plots
 SCENARIO = """
 capstan: 1
 title: Mine
-cluster: {masters: 1, workers: 2, objects: [map.yaml]}
+cluster: {profile: fast, masters: 1, workers: 2, objects: [map.yaml]}
 timeline: [{delay: 5ms}]
 checks: [{own: {name: m, run: "check.py:judge"}}]
 """

@@ -21,7 +21,7 @@ from capstan.sweeps import runner as sweeps
 
 FILE = """
 capstan: 1
-cluster: {masters: 1, workers: 2, objects: [deployment-nginx.yaml], add: {peer: "check.py:peer"}}
+cluster: {profile: fast, masters: 1, workers: 2, objects: [deployment-nginx.yaml], add: {peer: "check.py:peer"}}
 workload: register
 steadyState: [deployment nginx ready = 2]
 timeline:
@@ -207,7 +207,7 @@ def test_a_failover_has_its_prediction_from_the_timers():
     timers = "{node-monitor-grace-period: 3s}"
     result = capstan.run(f"""
         capstan: 1
-        cluster: {{masters: 1, workers: 2, objects: [deployment-nginx.yaml], timers: {timers}}}
+        cluster: {{profile: fast, masters: 1, workers: 2, objects: [deployment-nginx.yaml], timers: {timers}}}
         steadyState: [deployment nginx ready = 2]
         timeline: [{{poweroff: "one of nodes-of:app=nginx"}}]
         duration: 20s
@@ -296,7 +296,9 @@ def test_faults_at_fixed_times_among_added_hosts_are_named_as_a_false_precision(
 
 @pytest.mark.proc
 def test_a_sweep_on_real_processes_says_that_they_add_a_latency():
-    scenario = files.parse("capstan: 1\ncluster: {only: store, latency: 5ms}\nchecks: [steady-state]", "s.yaml")
+    scenario = files.parse(
+        "capstan: 1\ncluster: {profile: fast, only: store, latency: 5ms}\nchecks: [steady-state]", "s.yaml"
+    )
     for world, count in (("proc", 1), ("sim", 0)):
         notes = sweeps.SweepDriver(scenario, "", sweeps.SweepOptions([], range(1), world)).notes
         assert sum("real processes add" in note for note in notes) == count

@@ -35,7 +35,7 @@ def shop(replicas=1, masters=1, **container):
         {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": ports},
         {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": spec},
     )
-    return ClusterShape(masters=masters, objects=found)
+    return ClusterShape(masters=masters, profile="fast", objects=found)
 
 
 def placed(struck=(), zones="   ", owner="ReplicaSet", **apps):

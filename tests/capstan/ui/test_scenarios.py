@@ -24,7 +24,7 @@ from capstan.ui.view.replay import history_of
 from cluster.base.errors import UsageError
 from tests.capstan.ui.view.test_picture import M0, M1, M2, cluster
 
-SHAPE = ClusterShape(workers=1)
+SHAPE = ClusterShape(workers=1, profile="fast")
 CLICKS = [
     {"isolate": M0, "for": "1s"},
     {"partition": {"between": [M0, M2], "oneWay": True}, "for": "1s"},
@@ -35,7 +35,7 @@ CLICKS = [
 FIRST = """\
 capstan: 1
 title: First
-cluster: {only: store}
+cluster: {profile: fast, only: store}
 workload: [{type: register, at: masters, rate: 10, timeout: 300ms}]
 timeline:
 - wait: 1s
@@ -164,7 +164,7 @@ def test_long_pauses_are_shortened_but_not_faults():
 
 def test_the_draft_of_a_single_master_has_no_check_that_needs_two():
     draft = Draft()
-    draft.begin(ClusterShape(masters=1))
+    draft.begin(ClusterShape(masters=1, profile="fast"))
     assert draft.checks == ("linearizable", "lost-writes")
 
 

@@ -154,7 +154,7 @@ def test_an_eventual_store_without_members_is_not_said_to_lack_a_majority():
 RUN = """
 capstan: 1
 name: cut
-cluster: {only: store, engine: eventual}
+cluster: {profile: fast, only: store, engine: eventual}
 workloads:
 - {type: register, clients: 3, at: masters, keys: 1}
 timeline:

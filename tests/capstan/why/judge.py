@@ -149,7 +149,7 @@ def _scenario(cluster: int, faults: Sequence[Planted]) -> Scenario:
     ]
     document = {
         "capstan": 1,
-        "cluster": {"masters": _masters(cluster), "workers": WORKERS, "objects": objects},
+        "cluster": {"profile": "fast", "masters": _masters(cluster), "workers": WORKERS, "objects": objects},
         "steadyState": ["pods default/ ready = 7"],
         "duration": f"{SECONDS + 1}s",
         "checks": ["faults-hit"],

@@ -132,7 +132,7 @@ def run():
     ]
     document = {
         "capstan": 1,
-        "cluster": {"masters": 1, "workers": 1, "objects": objects},
+        "cluster": {"profile": "fast", "masters": 1, "workers": 1, "objects": objects},
         "steadyState": ["pods app=web ready = 1"],
         "timeline": [{"wait": "1s"}, {"drain": "worker-0", "within": "3s", "for": "4s"}],
         "duration": "5s",
@@ -215,7 +215,12 @@ def test_a_failed_request_leads_to_the_mistake_in_its_service():
     web["spec"]["ports"][0]["targetPort"] = 8080
     document = {
         "capstan": 1,
-        "cluster": {"masters": 1, "workers": 1, "objects": [needing("web", ports=[{"containerPort": 80}]), web]},
+        "cluster": {
+            "profile": "fast",
+            "masters": 1,
+            "workers": 1,
+            "objects": [needing("web", ports=[{"containerPort": 80}]), web],
+        },
         "workload": {"type": "http", "rate": 2, "options": {"service": "web"}},
         "steadyState": ["pods app=web ready = 1"],
         "duration": "2s",

@@ -80,7 +80,12 @@ def played(story):
     """Returns the explainer, its evidence, and the last moment at which all faults were in force."""
     cluster = {"masters": 1, "workers": 3, **STORIES[story]}
     timeline = [{"wait": "1s"}, *cluster.pop("timeline"), {"wait": "2s"}]
-    document = {"capstan": 1, "workloads": cluster.pop("workloads", []), "cluster": cluster, "timeline": timeline}
+    document = {
+        "capstan": 1,
+        "workloads": cluster.pop("workloads", []),
+        "cluster": {"profile": "fast", **cluster},
+        "timeline": timeline,
+    }
     run = simulate(files.parse(json.dumps({**document, "settle": "1s", "checks": ["faults-hit"]}), "why.yaml"), 0)
     evidence = evidence_of_run(run)
     return Explainer(evidence), evidence, run.meta.phases["timeline"][1] - 0.1

@@ -131,7 +131,7 @@ def test_a_run_names_the_lost_node_beside_a_quota_that_it_has_not_recorded(tmp_p
     scenario = {
         "capstan": 1,
         "title": "A quota is full",
-        "cluster": {"masters": 1, "workers": 2, "objects": objects},
+        "cluster": {"profile": "fast", "masters": 1, "workers": 2, "objects": objects},
         "timeline": [{"at": "1s", "poweroff": "worker-1"}],
         "duration": "60s",
         "settle": "0s",

@@ -203,7 +203,7 @@ def test_a_clock_that_is_ahead_keeps_pods_from_becoming_available():
 def test_a_host_that_cannot_work_is_among_the_suggested_questions(tmp_path):
     path = tmp_path / "cut.yaml"
     path.write_text(
-        "capstan: 1\ntitle: A member is cut off\ncluster: {only: store}\n"
+        "capstan: 1\ntitle: A member is cut off\ncluster: {profile: fast, only: store}\n"
         "timeline: [{at: 1s, isolate: follower:store}]\nduration: 10s\nsettle: 0s\nchecks: [faults-hit]\n"
     )
     found = suggestions(evidence_of_run(simulate(files.load(path), 0)), at=9)

@@ -19,7 +19,7 @@ from tests.capstan.report.test_explanation import deployment, service
 pytestmark = pytest.mark.slow
 
 STALE = """
-cluster: {only: store, masters: 3}
+cluster: {profile: fast, only: store, masters: 3}
 workload: {type: register, clients: 3, rate: 10, keys: 1, at: [masters], reads: serializable, options: {swaps: 0%}}
 steadyState: [store has a leader]
 timeline: [{delay: 1ms, to: masters}, {wait: 1s}, {isolate: "machine of follower:store", for: 2s}, {wait: 3s}]
@@ -27,7 +27,7 @@ duration: 3500ms
 checks: [{staleness: {atMost: 500ms}}]
 """
 CONFLICTS = """
-cluster: {only: store, masters: 3, engine: eventual}
+cluster: {profile: fast, only: store, masters: 3, engine: eventual}
 workload: {type: register, clients: 3, rate: 10, keys: 1, at: [masters], options: {swaps: 0%}}
 steadyState: [store is writable]
 timeline: [{delay: 1ms, to: masters}, {wait: 1s}, {partition: "master-0 | master-1, master-2", for: 2s}, {wait: 3s}]
@@ -35,7 +35,7 @@ duration: 5s
 checks: [lost-writes]
 """
 LYING_DISKS = """
-cluster: {only: store, masters: 3}
+cluster: {profile: fast, only: store, masters: 3}
 workload: {type: register, clients: 3, rate: 10, keys: 50}
 steadyState: [store has a leader]
 timeline: [{delay: 1ms, to: masters}, {wait: 1s}, {loseUnsynced: {targets: members, restart: 500ms}}, {wait: 2s}]
@@ -43,7 +43,7 @@ duration: 4s
 checks: [lost-writes]
 """
 ALARM = """
-cluster: {masters: 1, workers: 1}
+cluster: {profile: fast, masters: 1, workers: 1}
 workload: {type: objects, clients: 2, rate: 10}
 steadyState: [all nodes are Ready]
 timeline: [{delay: 1ms, to: masters}, {wait: 1s}, {alarm: {}, for: 3s}, {wait: 5s}]
@@ -51,7 +51,7 @@ duration: 7s
 checks: [faults-hit]
 """
 QUOTA = """
-cluster: {only: store, masters: 3, options: {quotaBytes: 500}}
+cluster: {profile: fast, only: store, masters: 3, options: {quotaBytes: 500}}
 workload: {type: register, clients: 3, rate: 20}
 steadyState: [store has a leader]
 timeline: [{wait: 1s}, {kill: "follower:store", for: 1s}]
@@ -60,6 +60,7 @@ checks: [faults-hit]
 """
 SERVICE = f"""
 cluster:
+  profile: fast
   masters: 1
   workers: 2
   objects:
@@ -77,7 +78,7 @@ duration: 6s
 checks: [faults-hit]
 """
 HELD = """
-cluster: {masters: 1, workers: 2}
+cluster: {profile: fast, masters: 1, workers: 2}
 steadyState: [all nodes are Ready]
 timeline:
 - {kill: kubelet-1, for: 2s}

@@ -93,7 +93,7 @@ def run():
     faults = [{**entry, "name": name} for name, entry in FAULTS.items()]
     document = {
         "capstan": 1,
-        "cluster": {"masters": 1, "workers": 4, "objects": OBJECTS},
+        "cluster": {"profile": "fast", "masters": 1, "workers": 4, "objects": OBJECTS},
         "steadyState": ["pods app=web ready = 1"],
         "timeline": [{"wait": "1s"}, *faults, {"wait": "3s"}, {"apply": LATER}],
         "duration": "10s",

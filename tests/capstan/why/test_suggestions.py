@@ -11,7 +11,7 @@ from tests.capstan.why.test_causes import MACHINES, Story
 
 SCENARIO = """
 capstan: 1
-cluster: {masters: 1, workers: 1, objects: [pod-web-0.yaml]}
+cluster: {profile: fast, masters: 1, workers: 1, objects: [pod-web-0.yaml]}
 steadyState: [pods default/ ready = 1]
 timeline: [{kill: proxy-0, for: 1s}, {restart: "pod:web-0"}]
 duration: 3s

@@ -184,7 +184,12 @@ def test_that_would_not_be_so_without_the_originals_chance(blames, monkeypatch):
 
 
 def run_of(tmp_path, objects, timeline, **more):
-    scenario = {"capstan": 1, "name": "v", "title": "v", "cluster": {"masters": 1, "objects": objects}}
+    scenario = {
+        "capstan": 1,
+        "name": "v",
+        "title": "v",
+        "cluster": {"profile": "fast", "masters": 1, "objects": objects},
+    }
     (tmp_path / "v.yaml").write_text(json.dumps({**scenario, "timeline": timeline, "checks": ["faults-hit"], **more}))
     return capstan.run(tmp_path / "v.yaml")
 

@@ -22,6 +22,7 @@ pytestmark = pytest.mark.slow
 SCENARIO = """
 capstan: 1
 cluster:
+  profile: fast
   masters: 1
   workers: 2
   objects:

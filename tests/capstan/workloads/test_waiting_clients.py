@@ -20,7 +20,10 @@ from tests.capstan.checkers.runs import run_check
 
 
 def play(workloads, timeline, checks, seconds=20):
-    head = f"capstan: 1\ncluster: {{only: store}}\nsteadyState: [store is writable]\nduration: {seconds}s\nsettle: 0s\n"
+    head = (
+        f"capstan: 1\ncluster: {{profile: fast, only: store}}\n"
+        f"steadyState: [store is writable]\nduration: {seconds}s\nsettle: 0s\n"
+    )
     scenario = read(
         f"{head}workloads: [{workloads}]\ntimeline: [{timeline}]\nchecks: [{checks}]", "s.yaml", None, CHECKS
     )

@@ -38,6 +38,8 @@ def write(folder, code, name="node.py"):
 
 def scenario(folder, *, add=None, cluster=None, **sections):
     cluster = {"only": "hosts"} if cluster is None else cluster
+    if cluster.get("only") != "hosts":
+        cluster = {"profile": "fast", **cluster}
     document = {
         "capstan": 1,
         "cluster": {**cluster, "add": add or {"node": {"run": "node.py:run", "count": 3}}},

@@ -201,7 +201,10 @@ def test_a_run_keeps_its_latest_bodies_and_gives_up_those_of_components_first(mo
 
 
 def test_a_run_without_code_of_the_user_is_replayed_for_its_bodies(tmp_path):
-    text = "{capstan: 1, cluster: {only: store, masters: 3}, duration: 0.2s, settle: 0s, checks: [converged]}"
+    text = (
+        "{capstan: 1, cluster: {profile: fast, only: store, masters: 3}, duration: 0.2s, "
+        "settle: 0s, checks: [converged]}"
+    )
     result = capstan.run(text, world="sim")
     assert result.run.bodies is None
     appends = [row for row in result.rows("messages", bodies=True) if row["kind"] == "raft.append"]

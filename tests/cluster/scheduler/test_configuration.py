@@ -168,7 +168,7 @@ def test_every_entrance_names_the_place(tmp_path):
         options.from_words(["--scheduler-config", str(file)])
     with pytest.raises(UsageError, match=r"scheduler_config: extenders: this field"):
         options.from_keywords({"scheduler_config": configuration(extenders=[])})
-    scenario = "capstan: 1\ntitle: t\nchecks: [bound-once]\ncluster:\n  scheduler: %s\n"
+    scenario = "capstan: 1\ntitle: t\nchecks: [bound-once]\ncluster:\n  profile: fast\n  scheduler: %s\n"
     with pytest.raises(UsageError, match=r"s.yaml:5: cluster.scheduler: c.yaml:5: extenders: "):
         reader.read(scenario % "c.yaml", "s.yaml", tmp_path)
     inline = "".join(f"\n    {line}" for line in file.read_text().splitlines())
@@ -177,7 +177,7 @@ def test_every_entrance_names_the_place(tmp_path):
 
 
 def test_a_scenario_is_written_with_its_configuration_and_needs_it_in_a_running_cluster():
-    text = f"capstan: 1\ntitle: t\nchecks: [bound-once]\ncluster: {{scheduler: {json.dumps(PACKING)}}}\n"
+    text = f"capstan: 1\ntitle: t\nchecks: [bound-once]\ncluster: {{profile: fast, scheduler: {json.dumps(PACKING)}}}\n"
     scenario = reader.read(writer.dump(reader.read(text, "s.yaml")), "s.yaml")
     check_supported(scenario, "proc", ClusterSpec(scheduler_config=PACKING))
     with pytest.raises(UsageError, match="--scheduler-config"):

@@ -101,7 +101,7 @@ def scenario(applications, within, **more):
         {"parallel": [{"await": first, "within": within} for first, _ in fates]},
         {"parallel": [{"await": question, "within": 0.2} for _, question in fates]},
     ]
-    head = {"capstan": 1, "cluster": {"masters": 1, "workers": 1}, "duration": 0.1, "settle": 0.1}
+    head = {"capstan": 1, "cluster": {"profile": "fast", "masters": 1, "workers": 1}, "duration": 0.1, "settle": 0.1}
     return json.dumps({**head, "timeline": timeline, "checks": ["faults-hit"], **more}, indent=1)
 
 

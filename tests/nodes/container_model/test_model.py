@@ -106,7 +106,7 @@ def test_a_script_keeps_its_variables_and_its_log_when_the_kubelet_restarts():
 
 
 def noted(text):
-    head = "capstan: 1\nchecks: [faults-hit]\ncluster: {objects: [deployment-nginx.yaml]}\n"
+    head = "capstan: 1\nchecks: [faults-hit]\ncluster: {profile: fast, objects: [deployment-nginx.yaml]}\n"
     return list(guess_notes(read(f"{head}timeline:\n- {text}", "s.yaml")))
 
 

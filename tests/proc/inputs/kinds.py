@@ -209,5 +209,8 @@ def write_project(folder: Path, kinds: Iterable[Kind], stated: Mapping[str, Any]
     if edit:
         editor = {"run": "editor.py:run", "args": {"files": list(map(str, files)), "deletes": edit == "delete"}}
         document = merged(document, {"cluster": {"add": {"editor": editor}}})
-    (folder / "s.yaml").write_text(yaml.safe_dump(merged(document, stated)))
+    document = merged(document, stated)
+    if document.get("cluster", {}).get("only") != "hosts":
+        document = merged({"cluster": {"profile": "fast"}}, document)
+    (folder / "s.yaml").write_text(yaml.safe_dump(document))
     return list(files)

@@ -33,7 +33,7 @@ from tests.proc.inputs.kinds import KINDS, PASSWORD, Kind, kinds_for, write_proj
 
 pytestmark = [pytest.mark.proc, pytest.mark.slow]
 
-SMALL = {"cluster": {"masters": 1, "workers": 1}}
+SMALL = {"cluster": {"profile": "fast", "masters": 1, "workers": 1}}
 HOSTS = {"cluster": {"only": "hosts"}}
 STEADY = {"steadyState": ["nodes are Ready"], "checks": ["steady-state"]}
 PLAIN_TYPES = (
@@ -99,7 +99,7 @@ def test_run(tmp_path: Path, world: str, edit: str) -> None:
 
 
 def test_control_runs(tmp_path: Path) -> None:
-    stated = {"cluster": {"only": "store"}, "controls": [{"name": "other", "disabled": ["syncs"]}]}
+    stated = {"cluster": {"profile": "fast", "only": "store"}, "controls": [{"name": "other", "disabled": ["syncs"]}]}
     files = write_project(tmp_path, kinds_for("store"), stated, "spoil")
     capstan.run(tmp_path / "s.yaml", world="sim", control=True, out=tmp_path / "r")
     controls = [capstan.load(each) for each in (tmp_path / "r/controls").iterdir()]
@@ -163,7 +163,9 @@ def test_a_real_hunt_goes_on_with_the_programs_of_its_start(tmp_path: Path) -> N
         "metadata": {"name": "a", "labels": {"app": "a"}},
         "spec": {"containers": [{"name": "a", "image": "nginx"}]},
     }
-    files = write_project(tmp_path, [KINDS["check"], KINDS["client"]], {"cluster": {"objects": [pod]}, "nemesis": {}})
+    files = write_project(
+        tmp_path, [KINDS["check"], KINDS["client"]], {"cluster": {"profile": "fast", "objects": [pod]}, "nemesis": {}}
+    )
     at_first = {str(file.resolve()): file.read_bytes() for file in files}
     folder, (scenario, _) = HuntFolder(tmp_path / "hunt"), load_scenario(tmp_path / "s.yaml")
     progress = begin(scenario, range(1), seconds=0.0)
@@ -210,7 +212,10 @@ def test_no_reader_of_a_folder_runs_its_rules(tmp_path: Path) -> None:
     rule = (
         "import pathlib\npathlib.Path(__file__).with_name('ran').touch()\ndef rule(states):\n    return bool(states)\n"
     )
-    stated = {"cluster": {"only": "store", "options": {"show": True}}, "checks": [{"invariant": {"run": "r.py:rule"}}]}
+    stated = {
+        "cluster": {"profile": "fast", "only": "store", "options": {"show": True}},
+        "checks": [{"invariant": {"run": "r.py:rule"}}],
+    }
     write_project(tmp_path, [Kind((), stated, {"r.py": rule})], {})
     assert capstan.run(tmp_path / "s.yaml", world="sim", out=tmp_path / "r").outcome == "holds"
     (tmp_path / "ran").unlink()
@@ -228,7 +233,10 @@ exit 1
 
 def test_charts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     chart = Kind((), {}, {"chart/templates/a.yaml": "template-1\n", "v.yaml": "values-1\n"})
-    stated = {"cluster": {"charts": [{"chart": "./chart", "release": "a", "files": ["v.yaml"]}]}, **STEADY}
+    stated = {
+        "cluster": {"profile": "fast", "charts": [{"chart": "./chart", "release": "a", "files": ["v.yaml"]}]},
+        **STEADY,
+    }
     files = write_project(tmp_path, [chart, Kind((), {}, {"bin/helm": HELM, "kubeconfig": ""})], stated)
     monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}:{os.environ['PATH']}")
     scenario, _ = load_scenario(tmp_path / "s.yaml")

@@ -59,7 +59,12 @@ def scenario(*words, in_pod=False, command=None, **entry):
     return {
         "capstan": 1,
         "worlds": ["proc"],
-        "cluster": {"masters": 1, "workers": 1, "objects": [{"apiVersion": "v1", **each} for each in objects]},
+        "cluster": {
+            "profile": "fast",
+            "masters": 1,
+            "workers": 1,
+            "objects": [{"apiVersion": "v1", **each} for each in objects],
+        },
         "steadyState": ["pod db is Ready"],
         "workload": {"type": "set", "clients": 1, "keys": 1, "rate": 40, "timeout": "10s", "client": client},
         "timeline": [

@@ -69,7 +69,11 @@ def play_fragile(folder, **entry):
     container["readinessProbe"] = {"exec": {"command": ["test", "-e", "/tmp/ready"]}, "periodSeconds": 1}
     spec = {"containers": [container], "volumes": [{"name": "data", "emptyDir": {}}]}
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "db", "labels": {"app": "db"}}, "spec": spec}
-    scenario = {"capstan": 1, "worlds": ["proc"], "cluster": {"masters": 1, "workers": 1, "objects": [pod]}}
+    scenario = {
+        "capstan": 1,
+        "worlds": ["proc"],
+        "cluster": {"profile": "fast", "masters": 1, "workers": 1, "objects": [pod]},
+    }
     scenario["steadyState"] = {"conditions": ["pods app=db ready = 1"], "within": "20s"}
     scenario["timeline"] = [{"crashPoint": "pod:db", "n": 1, "within": "20s", **entry}]
     (folder / "fragile.yaml").write_text(json.dumps(scenario | {"checks": ["steady-state"]}))

@@ -73,7 +73,7 @@ def _database(namespace, name, node, replicates=True):
 def _simulated(name, text, **cluster):
     common = {
         "capstan": 1,
-        "cluster": {"masters": 1, "workers": 2, "objects": [MANIFEST], **cluster},
+        "cluster": {"profile": "fast", "masters": 1, "workers": 2, "objects": [MANIFEST], **cluster},
         "steadyState": {"conditions": ["endpoints shop/web >= 1"], "within": "8s"},
         "duration": "3s",
     }
@@ -84,6 +84,7 @@ def _real(name, text, **env):
     client = {"command": ["bash", "-c", CLIENT], "env": env}
     common = {
         "capstan": 1,
+        "cluster": {"profile": "fast"},
         "steadyState": ["endpoints shop/web >= 1", "endpoints shop/copy >= 1"],
         "workload": {"type": "register", "clients": 1, "rate": 30, "options": {"swaps": 0}, "client": client},
         "duration": "1s",
@@ -99,7 +100,7 @@ def _on_containers(name, text, objects, clients, **env):
     common = {
         "capstan": 1,
         "worlds": ["proc"],
-        "cluster": {"masters": 1, "workers": 1, "objects": [namespace, *objects]},
+        "cluster": {"profile": "fast", "masters": 1, "workers": 1, "objects": [namespace, *objects]},
         "steadyState": [f"statefulset shop/{each} is rolled out" for each in names],
         "workload": {"type": "set", "clients": clients, "rate": 30, "timeout": "10s", "client": client},
         "duration": "1s",

@@ -29,6 +29,8 @@ def test_an_option_that_the_engine_does_not_read_is_refused(engine):
     unread = {*STORE_OPTIONS, *RAFTOS_REPAIRS, "write_quorum"} - READ_BY.get(engine, set())
     for name in sorted(unread):
         options = {camel_case(name): True if name in ALL_STORE_FLAGS else 2}
-        text = json.dumps({"capstan": 1, "cluster": {"only": "store", "engine": engine, "options": options}})
+        text = json.dumps(
+            {"capstan": 1, "cluster": {"profile": "fast", "only": "store", "engine": engine, "options": options}}
+        )
         with pytest.raises(UsageError, match=f"has no option '{camel_case(name)}'"):
             files.parse(text, "options", Path.cwd(), CHECKS, ())

@@ -157,7 +157,7 @@ def test_a_late_message_with_a_newer_commit_index_takes_back_neither_entries_nor
 
 
 def test_why_follows_an_election_back_to_its_fault(seed):
-    text = "cluster: {only: store, engine: raftos-repaired}\nduration: 3s\n"
+    text = "cluster: {profile: fast, only: store, engine: raftos-repaired}\nduration: 3s\n"
     run = simulate(scenario_of(f"{text}timeline: [{{kill: leader:store, for: 3s}}]"), seed)
     answer = Explainer(evidence_of_run(run)).explain("leader:store")
     assert re.fullmatch(r"store-\d leads the store because store-\d was killed\.", answer.headline), answer
@@ -165,21 +165,26 @@ def test_why_follows_an_election_back_to_its_fault(seed):
 
 @pytest.mark.parametrize(("only", "engine"), [("store", "raftos"), ("cluster", REPAIRED_RAFTOS)])
 def test_only_a_store_alone_gets_the_published_package(only, engine):
-    assert scenario_of(f"cluster: {{only: {only}, engine: raftos}}").shape.engine == engine
-    assert with_components(scenario_of(f"cluster: {{only: {only}}}"), "raftos", {}).shape.engine == engine
+    assert scenario_of(f"cluster: {{profile: fast, only: {only}, engine: raftos}}").shape.engine == engine
+    assert (
+        with_components(scenario_of(f"cluster: {{profile: fast, only: {only}}}"), "raftos", {}).shape.engine == engine
+    )
 
 
 def test_asking_for_raftos_keeps_the_repairs_of_a_scenario():
-    scenario = scenario_of("cluster: {only: store, engine: raftos-repaired, options: {syncs: false}}")
+    scenario = scenario_of("cluster: {profile: fast, only: store, engine: raftos-repaired, options: {syncs: false}}")
     assert with_components(scenario, "raftos", {}) is scenario
 
 
 @pytest.mark.parametrize(
     ("text", "problem"),
     [
-        ("cluster: {only: store, engine: raftos, options: {oneVote: false}}", "use the engine raftos-repaired"),
-        ("cluster: {engine: raftos, options: {onVote: 1}}", "has no option 'onVote'; one of oneVote"),
-        ("cluster: {engine: raftos}\ntimeline: [{grow: 1}]", "grow is not for engine raftos-repaired"),
+        (
+            "cluster: {profile: fast, only: store, engine: raftos, options: {oneVote: false}}",
+            "use the engine raftos-repaired",
+        ),
+        ("cluster: {profile: fast, engine: raftos, options: {onVote: 1}}", "has no option 'onVote'; one of oneVote"),
+        ("cluster: {profile: fast, engine: raftos}\ntimeline: [{grow: 1}]", "grow is not for engine raftos-repaired"),
     ],
 )
 def test_what_it_cannot_do_is_refused(text, problem):

@@ -65,7 +65,9 @@ def test_every_theme_and_fault_occurs_and_clocks_stay_within_bounds() -> None:
 
 
 def hunt(cluster: str, more: str = ""):
-    return files.parse(f"capstan: 1\ncluster: {{only: store, {cluster}}}\nnemesis: {{for: 2s}}\n{more}", "s.yaml")
+    return files.parse(
+        f"capstan: 1\ncluster: {{profile: fast, only: store, {cluster}}}\nnemesis: {{for: 2s}}\n{more}", "s.yaml"
+    )
 
 
 def test_what_the_file_states_is_kept() -> None:

@@ -58,7 +58,10 @@ def test_a_final_read_counts_as_an_answered_read():
 def test_states_that_no_check_judges_for_losses_say_so(check, gaps):
     workload = {"name": "db", "type": "append", "client": {"command": ["./client"]}}
     scenario = reader.read(
-        json.dumps({"capstan": 1, "workloads": [workload], "checks": [check]}), "s.yaml", None, CHECKS
+        json.dumps({"capstan": 1, "cluster": {"profile": "fast"}, "workloads": [workload], "checks": [check]}),
+        "s.yaml",
+        None,
+        CHECKS,
     )
     judge = Judge(scenario, run().meta, {"db": "append"})
     sweep = Sweep("default/db-0", "", ["db"], sees_losses=judge.sees_losses)

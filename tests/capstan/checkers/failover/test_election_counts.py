@@ -134,7 +134,7 @@ def test_the_measures_state_their_units():
 def test_the_time_without_a_leader_is_that_of_the_failover():
     result = capstan.run("""
         capstan: 1
-        cluster: {only: store, masters: 3}
+        cluster: {profile: fast, only: store, masters: 3}
         steadyState: [store is writable]
         timeline: [{kill: "leader:store", at: 1s}]
         duration: 4s

@@ -10,7 +10,7 @@ pytestmark = pytest.mark.slow
 
 CUT = """
 capstan: 1
-cluster: {only: store, engine: %s}
+cluster: {profile: fast, only: store, engine: %s}
 workload: {type: register, clients: 6, rate: 10, keys: %d, at: masters}
 timeline: [wait: 1s, {partition: "master-0 | master-1, master-2", for: 3s}]
 duration: 5s
@@ -19,6 +19,7 @@ checks: [linearizable]
 UPDATE = """
 capstan: 1
 cluster:
+  profile: fast
   masters: 1
   workers: 1
   startup: 1s

@@ -43,7 +43,7 @@ def experiment(timeline, at="", checks=ALL, service="web", masters=1):
     objects = json.dumps([*application("web", 0, 1), *application("solo", 2)])
     return f"""
 capstan: 1
-cluster: {{masters: {masters}, workers: 3, zones: [a, b, c], objects: {objects}}}
+cluster: {{profile: fast, masters: {masters}, workers: 3, zones: [a, b, c], objects: {objects}}}
 workload: {{type: http, rate: 10, timeout: 200ms, options: {{service: {service}}}{at and f", at: {at}"}}}
 steadyState: [endpoints web = 2, endpoints solo = 1]
 settle: 0s
@@ -55,7 +55,7 @@ checks: [{checks}]
 def store(timeline, workload="", checks="linearizable", engine="raft"):
     return f"""
 capstan: 1
-cluster: {{only: store, masters: 3, engine: {engine}}}
+cluster: {{profile: fast, only: store, masters: 3, engine: {engine}}}
 workload: {{type: register, rate: 10, timeout: 300ms, {workload}}}
 steadyState: [store is writable]
 settle: 0s
@@ -169,6 +169,7 @@ def test_the_clients_of_a_member_stay_in_their_own_cluster(sides, outcome):
     text = f"""
 capstan: 1
 cluster:
+  profile: fast
   masters: 1
   members: {{east: {{workers: 2, objects: {json.dumps(application("web", 0, 1))}}}}}
 workload: {{type: http, cluster: east, rate: 10, timeout: 200ms, options: {{service: web}}}}

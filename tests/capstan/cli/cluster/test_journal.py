@@ -16,7 +16,7 @@ from cluster.proc.layout import Layout
 SCENARIO = """
 capstan: 1
 name: short
-cluster: {only: store, masters: 3}
+cluster: {profile: fast, only: store, masters: 3}
 workload: {type: register, clients: 2, rate: 10}
 timeline: [wait: 1s]
 checks: [one-leader-per-term]

@@ -49,7 +49,11 @@ def events(cluster, reason):
 
 def scenario(folders, timeline, *, masters=1, objects=(), workload=None, checks=("faults-hit",), **shape):
     cluster = {"masters": masters, "replace": add_labs({}, folders), **shape}
-    data = {"capstan": 1, "name": "lab", "cluster": cluster | ({"objects": list(objects)} if objects else {})}
+    data = {
+        "capstan": 1,
+        "name": "lab",
+        "cluster": {"profile": "fast", **(cluster | ({"objects": list(objects)} if objects else {}))},
+    }
     data |= {
         "timeline": timeline,
         "checks": list(checks),
@@ -136,7 +140,7 @@ def test_a_raft_is_linearizable_over_restarts(tmp_path, lab, added):
 @pytest.mark.fast
 def test_a_hunt_draws_only_faults_and_checks_that_a_lab_raft_allows(tmp_path):
     cluster = {"only": "store", "masters": 4, "replace": add_labs({}, [solution(tmp_path, 4)])}
-    text = json.dumps({"capstan": 1, "cluster": cluster, "nemesis": {"for": "1s"}}, indent=1)
+    text = json.dumps({"capstan": 1, "cluster": {"profile": "fast", **cluster}, "nemesis": {"for": "1s"}}, indent=1)
     drawn = {name for names in possible_faults(files.parse(text, "hunt.yaml")).values() for name in names}
     assert "crash-leader" in drawn
     assert [name for name in drawn if name.startswith(("ambush", "member", "transfer", "lost-disk"))] == []

@@ -273,7 +273,7 @@ MANIFEST = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: greeting}\ndata: {
 IN_A_CLUSTER = """
 capstan: 1
 title: Hosts beside a cluster
-cluster: {masters: 1, workers: 1, objects: [web.yaml], add: {server: server.py:run}}
+cluster: {profile: fast, masters: 1, workers: 1, objects: [web.yaml], add: {server: server.py:run}}
 workload: {type: custom, generator: checks.py:words, client: {hosts: server}}
 duration: 1s
 settle: 0s

@@ -63,7 +63,7 @@ def test_a_scenario_warns_of_its_own_objects_and_of_those_that_it_applies_or_pat
     )
     patch = {"object": "svc/a", "patch": {"metadata": {"annotations": {"capstan.dev/scheduler": "mh"}}}}
     timeline = [{"apply": {"object": later}}, {"patch": patch}]
-    scenario = {"capstan": 1, "cluster": {"objects": [first]}, "timeline": timeline}
+    scenario = {"capstan": 1, "cluster": {"profile": "fast", "objects": [first]}, "timeline": timeline}
     (tmp_path / "s.yaml").write_text(json.dumps(scenario | {"checks": ["daemonset-coverage"]}))
     runs.warn_of_ignored_fields(runs.load_scenario(str(tmp_path / "s.yaml"))[0])
     warnings = capsys.readouterr().err
@@ -75,7 +75,9 @@ def test_a_scenario_warns_of_its_own_objects_and_of_those_that_it_applies_or_pat
 def test_the_warning_of_a_scenario_names_the_manifest_and_its_line(tmp_path, capsys):
     service = "apiVersion: v1\nkind: Service\nmetadata: {name: %s}\nspec: {ports: [{port: 80}]}\n"
     (tmp_path / "m.yaml").write_text(service % "a" + "---\n" + service % "b, annotations: {capstan.dev/x: y1}")
-    (tmp_path / "s.yaml").write_text("capstan: 1\ncluster: {objects: [m.yaml]}\nchecks: [daemonset-coverage]\n")
+    (tmp_path / "s.yaml").write_text(
+        "capstan: 1\ncluster: {profile: fast, objects: [m.yaml]}\nchecks: [daemonset-coverage]\n"
+    )
     runs.warn_of_ignored_fields(runs.load_scenario(str(tmp_path / "s.yaml"))[0])
     assert "m.yaml:6: Service b: " in capsys.readouterr().err
 

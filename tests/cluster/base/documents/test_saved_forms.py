@@ -27,7 +27,7 @@ from tests.cluster.base.documents.cases import SAVED
 
 def scenario_with(file, cluster):
     scenario = file.with_name("scenario.json")
-    scenario.write_text(json.dumps({"capstan": 1, "cluster": cluster, "checks": ["converged"]}))
+    scenario.write_text(json.dumps({"capstan": 1, "cluster": {"profile": "fast", **cluster}, "checks": ["converged"]}))
     return files.load(scenario)
 
 

@@ -2,6 +2,7 @@
 capstan: 1
 worlds: [proc]
 cluster:
+  profile: fast
   charts: [{chart: ., release: shop, values: {auth: {password: Zq7mark-chart}}}]
   objects: [app.yaml]
   members:

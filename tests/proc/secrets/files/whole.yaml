@@ -3,6 +3,7 @@ capstan: 1
 title: logs in with password=Zq7mark-title
 teaches: it has token=Zq7mark-teaches
 cluster:
+  profile: fast
   masters: 1
   workers: 1
   add:
