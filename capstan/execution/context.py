@@ -26,6 +26,7 @@ from cluster.config import timers
 from cluster.config.address_plan import LOOPBACK
 from cluster.config.cluster_names import HUB, in_world, seen_from
 from cluster.config.spec import OWN_KEY_SPACE, PROFILES, WORKER_CAPACITY, ClusterSpec, Etcd, default_pack, labs_in
+from cluster.config.timer_parts import check_parts
 from cluster.federation.world.member_host import as_member
 from cluster.federation.world.member_world import MemberWorld
 from cluster.journal.records import Record
@@ -123,7 +124,7 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
     added = added_hosts_of(scenario)
     code = (*(hosts.file for hosts in added.values()), *labs_in(shape.replace).values())
     try:
-        return ClusterSpec(
+        spec = ClusterSpec(
             masters=0 if shape.only == "hosts" else shape.masters,
             workers=shape.workers if shape.only == "cluster" else 0,
             engine=shape.engine,
@@ -149,8 +150,10 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
             kubelet=shape.kubelet,
             store_alone=shape.only == "store",
         )
+        check_parts(spec, spec.timers)
     except UsageError as error:
         raise UsageError(error.args[0], place=scenario.place, remedy=error.remedy) from None
+    return spec
 
 
 def _tracks_volumes(scenario: Scenario) -> bool:

@@ -23,6 +23,7 @@ from capstan.lifecycle.certificates import DAYS, PKI, make_identities
 from capstan.lifecycle.options import audit_policy, options
 from capstan.lifecycle.options.etcd import check_reachable
 from capstan.lifecycle.options.packs import count_processes, describe_packs
+from capstan.lifecycle.options.runtime_choice import warn_if_untrackable
 from capstan.lifecycle.options.store_options import describe_repairs
 from capstan.lifecycle.subfolders import prepare_for_new
 from capstan.lifecycle.whereabouts import remember
@@ -142,6 +143,8 @@ def plan_from_flags(where: Path, given: Mapping[str, Any]) -> Boot:
     if (where / SPEC).exists() or (has_run(where) and not _replace_lost_spec(where, given)):
         startup.report(check_spec(where))
     spec = options.make_spec(where, **options.with_saved_flags(where, flags, list(given)))
+    if given.get("track_volumes"):
+        warn_if_untrackable(spec)
     return Boot(spec, policy, *rest[1:4])
 
 

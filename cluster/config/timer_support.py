@@ -14,11 +14,10 @@ SHORTEST_LEASE = 2
 misses a renewal ends, so one second is too little."""
 STORE_OPTIONS = {HEARTBEAT: "heartbeat", ELECTION: "election", RETRANSMIT: "retransmit", "watch-keepalive": "keepalive"}
 """Maps the timers that the store's members read to their options of the same meaning."""
-_RESTART_DELAY = "control-plane-restart-delay"
 _POD_BACKOFFS = ("pod-initial-backoff-seconds", "pod-max-backoff-seconds")
 _NOT_PASSED = {
     "scheduler": GROUPS["The scheduler"].keys() - set(_POD_BACKOFFS),
-    "controller-manager": GROUPS["Other controllers"].keys() - {"controller-resync-period"},
+    "controller-manager": GROUPS["Other controllers"].keys() - {"controller-resync-period"} | {"force-detach-timeout"},
 }
 """The timers that Kubernetes' own programs do not get."""
 
@@ -32,7 +31,6 @@ def check_timers(
     options: Mapping[str, Any],
     replaced: Mapping[str, str],
     is_store_outside: bool = False,
-    master_nodes: bool = False,
     without: Collection[str] = (),
 ) -> None:
     """Raises UsageError, without a place, if timers contradict each other or an option of the store, or if a component
@@ -42,9 +40,6 @@ def check_timers(
     _check_store(given, engine, replaced, is_store_outside=is_store_outside)
     _check_simulated_runtime(given, timing)
     _check_rates(given, without)
-    if master_nodes and _RESTART_DELAY in given:
-        text = f"{_RESTART_DELAY} has no effect on masters that are nodes, whose kubelets restart the programs"
-        raise UsageError(text, remedy="leave it out, and set initial-container-restart-period for their back-off")
     timing = _with_store_options(given, timing, options)
     timers.check_order(timing, PROFILES[profile])
     if engine == "etcd" and (HEARTBEAT in given or ELECTION in given):

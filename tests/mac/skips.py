@@ -17,7 +17,6 @@ NEEDING_LINUX = {
     "pods that run programs": (
         "capstan/cli/test_dns_upstream.py::test_a_file_that_has_lost_its_server",
         "capstan/cli/test_doctor_runtime.py",
-        "capstan/cli/test_track_volumes.py::test_a_runtime_without_mounts_cannot_track",
         "capstan/crash_states/test_crash_state_model.py::test_a_record_of_two_disks_begins_when_the_last_was_copied",
         "cluster/supervisor/test_node_resources.py::*_delegation*",
     ),

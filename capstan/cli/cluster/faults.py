@@ -377,7 +377,7 @@ restart_command = _host_command(
 poweroff_command = _host_command(
     HostCommand("poweroff", "is off", LIVE, power=True),
     "Cut the power of machines: all their hosts and containers end at once, until `poweron` or `heal ID`. A pod stands "
-    "for its node. Volumes lose what was not synced, if the cluster was started with `up --track-volumes`.",
+    "for its node. Volumes lose what was not synced, wherever this machine can track that.",
     _for_option,
     _graceful_option,
     _power_option("--unsynced", "unsynced", UNSYNCED),

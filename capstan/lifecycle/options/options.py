@@ -199,7 +199,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         raise UsageError("simulated pods serve no requests", place="--ingress", remedy="--runtime container")
     check_runtime(spec)
     added.check_store_alone(spec)
-    timer_options.check(spec)
+    timer_options.check(spec, flags.get("kept_timers", ()))
     check_options(spec)
     check_replacements(spec)
     added.check(spec)
@@ -254,7 +254,10 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
     show_default=True,
     help="loopback, or private: each pod has an eth0, an address in 10.244/16 and all ports. A cluster keeps it.",
 )
-@click.option("--track-volumes/--no-track-volumes", help="Let a power cut lose what pods have not synced.")
+@click.option(
+    "--track-volumes/--no-track-volumes",
+    help="Let a power cut lose what pods have not synced.  [default: on for containers]",
+)
 @click.option(
     "--allowed-unsafe-sysctls",
     default=UNSAFE_SYSCTLS,

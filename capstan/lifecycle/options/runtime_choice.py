@@ -52,6 +52,8 @@ def with_runtime(flags: dict[str, Any], given: Collection[str]) -> dict[str, Any
     chosen: dict[str, Any] = {}
     if flags.get("runtime") == "container" and "runtime" not in given:
         chosen["runtime"] = default_runtime()
+    if "track_volumes" not in given:
+        chosen["track_volumes"] = (flags | chosen).get("runtime") == "container"
     if "dns" in flags and "dns" not in given:
         chosen["dns"] = (flags | chosen)["runtime"] != "simulated" and flags["workers"] > 0
         # Without kube-dns pods find the names of the outside world, and a default must not take that away.
@@ -91,8 +93,11 @@ def check_runtime(spec: ClusterSpec) -> None:
         if why := private.unavailable():
             remedy = f"{private.remedy()}; or give --pod-network loopback"
             raise UsageError(why, place="--pod-network private", remedy=remedy, status=1)
-    if spec.track_volumes:
-        from cluster.proc.volumes.servers import unavailable  # other clusters start without this import
 
-        if why := unavailable() if spec.runtime == "container" else f"the runtime is {spec.runtime}":
-            notice(f"warning: volumes cannot be tracked ({why}), so a power cut loses nothing in them")
+
+def warn_if_untrackable(spec: ClusterSpec) -> None:
+    """This is for a cluster that was asked for tracking. Otherwise the first power cut names the obstacle."""
+    from cluster.proc.volumes.servers import unavailable  # other clusters start without this import
+
+    if why := unavailable() if spec.runtime == "container" else f"the runtime is {spec.runtime}":
+        notice(f"warning: volumes cannot be tracked ({why}), so a power cut loses nothing in them")

@@ -2,7 +2,7 @@
 
 import json
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -13,6 +13,7 @@ from capstan.lifecycle.options.replacements import NONE
 from cluster.base.errors import UsageError
 from cluster.config import timers
 from cluster.config.spec import PROFILES, ClusterSpec, Timing
+from cluster.config.timer_parts import check_parts
 from cluster.config.timer_support import check_timers
 from cluster.config.timers import TIMERS, Timers
 
@@ -60,9 +61,10 @@ def changed(kept: Timers, words: Sequence[str]) -> dict[str, float]:
     return {name: seconds for name, seconds in found.items() if name not in reset} | given
 
 
-def check(spec: ClusterSpec) -> None:
-    """Raises UsageError if the cluster cannot have its timers."""
+def check(spec: ClusterSpec, kept: Collection[str] = ()) -> None:
+    """Raises UsageError if the cluster cannot have its timers. Those that it has `kept` may wait for their part."""
     with _placed(OPTION):
+        check_parts(spec, (name for name in spec.timers if name not in kept))
         check_timers(
             spec.timers,
             spec.timing,
@@ -71,22 +73,23 @@ def check(spec: ClusterSpec) -> None:
             options=spec.store_options,
             replaced=spec.replace,
             is_store_outside=spec.etcd is not None,
-            master_nodes=spec.master_nodes,
             without=spec.without,
         )
 
 
 def of_stored(where: Path, old: ClusterSpec, profile: str, words: Sequence[str], *, is_given: bool) -> dict[str, Any]:
-    """Returns the flags `timers` and `timing` for a stored cluster. `is_given` says that `up` names the profile.
+    """Returns the flags `timers`, `kept_timers` and `timing` for a stored cluster.
 
-    Raises UsageError for a wrong word, and if an edit of the cluster's file would be lost."""
+    `is_given` says that `up` names the profile. Raises UsageError for a wrong word, and if an edit of the cluster's
+    file would be lost."""
     now = changed(old.timers, words)
     if profile not in PROFILES:
         return {"timers": now}  # making the spec reports it
     # Earlier releases had other times under the name kubernetes, and their clusters keep them.
     base = _kept_timing(old, words) if profile == "kubernetes" and not is_given else PROFILES[profile]
     _refuse_lost_edit(where, old, timers.applied(base, now), words)
-    return {"timers": now, "timing": base}
+    named = _named(words)
+    return {"timers": now, "kept_timers": [name for name in now if TIMERS[name].field not in named], "timing": base}
 
 
 def _kept_timing(old: ClusterSpec, words: Sequence[str]) -> Timing:

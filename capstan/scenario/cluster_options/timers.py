@@ -21,7 +21,6 @@ def check_timers(shape: ClusterShape, place: str = "") -> None:
             engine=shape.engine,
             options=shape.options,
             replaced=shape.replace,
-            master_nodes=shape.master_nodes,
         )
     except UsageError as error:
         raise UsageError(error.args[0], place=place, remedy=error.remedy) from None

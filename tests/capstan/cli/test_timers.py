@@ -60,9 +60,12 @@ def test_every_interval_but_the_derived_ones_has_one_name() -> None:
 
 
 @pytest.mark.parametrize("profile", PROFILES)
-def test_the_values_of_a_profile_can_be_set(profile: str) -> None:
-    given = {name: timers.value_of(PROFILES[profile], name) for name in TIMERS}
-    spec = options.simulated_spec({"profile": profile, "timers": given})
+@pytest.mark.parametrize(
+    ("master_nodes", "lacked"), [(False, "control-plane-probe-period"), (True, "control-plane-restart-delay")]
+)
+def test_the_values_of_a_profile_can_be_set(profile: str, master_nodes: bool, lacked: str) -> None:
+    given = {name: timers.value_of(PROFILES[profile], name) for name in TIMERS if name != lacked}
+    spec = options.simulated_spec({"profile": profile, "timers": given, "master_nodes": master_nodes})
     assert spec.timing == replace(PROFILES[profile], is_lease_set=True)
 
 
@@ -165,6 +168,7 @@ def test_all_entrances_refuse_the_same(given: dict[str, Any], said: str, tmp_pat
         (f"--timer {GRACE}", "has no value"),
         ("--timer simulated-start-time=1s", "has no effect while"),
         ("--master-nodes --timer control-plane-restart-delay=30s", "no effect on masters that are nodes"),
+        ("--timer control-plane-probe-period=3s", "no effect on masters that are no nodes"),
         ("--without scheduler --timer scheduler-kube-api-qps=5", "no effect without that program"),
         ("--timer kube-api-qps=-1 --timer kube-api-burst=5", "lifts the limit"),
         (f"--store eventual --timer {ELECTION}=1s", "engine eventual has no timer"),
@@ -189,6 +193,21 @@ def test_a_scenario_refuses_timers_that_its_cluster_lacks() -> None:
         with_components(scenario({ELECTION: "1s"}), "eventual", {})
     with pytest.raises(UsageError, match="skipRoutine cannot go with"):
         check_supported(scenario({LEASE: "60s"}, skipRoutine=True, masters=1), "sim")
+
+
+def test_a_scenario_with_a_timer_of_a_missing_part_does_not_run() -> None:
+    with pytest.raises(UsageError, match="control-plane-probe-period"):
+        cluster_spec(scenario({"control-plane-probe-period": "3s"}), SIM)
+    assert (
+        cluster_spec(scenario({"control-plane-probe-period": 3}, masterNodes=True), SIM).timing.control_plane_probe == 3
+    )
+
+
+def test_a_stored_cluster_keeps_the_timer_of_a_part_that_is_left_out(tmp_path: Path) -> None:
+    up(tmp_path, "--timer=job-sync-period=3s")
+    assert up(tmp_path, "--without=controller-manager").timing.job_sync == 3
+    with pytest.raises(UsageError, match="job-sync-period"):
+        up(tmp_path, "--timer=job-sync-period=4s")
 
 
 def test_a_running_cluster_needs_the_timers_of_the_scenario(tmp_path: Path) -> None:

@@ -56,7 +56,7 @@ def servers(shell):
 def shell(tmp_path_factory):
     if why := unavailable():
         pytest.skip(f"volumes cannot be tracked here: {why}")
-    with running(tmp_path_factory.mktemp("tracked"), "--profile", "fast", "--track-volumes") as shell:
+    with running(tmp_path_factory.mktemp("tracked"), "--profile", "fast") as shell:
         assert servers(shell) == []
         shell.run("apply", "-f", "-", stdin=MANIFEST)
         until(lambda: running_container(shell))
