@@ -150,6 +150,8 @@ class Client:
         """Without retries, each call is one request, and raises its error."""
         self.event_delay = 0.0
         """Seconds for which an Event waits for others that can share its request."""
+        self.event_retry = 0.0
+        """Seconds until an Event that has reached no apiserver is sent again. With 0 it is dropped."""
 
     @property
     def server(self) -> Address:
@@ -335,10 +337,11 @@ class Client:
 
     def event(self, about: Object, type: str, reason: str, message: str, *, source: str = "") -> None:
         """Records an Event in the background; equal ones become one with a count. `type`: Normal or Warning. `source`:
-        the component that it names; "": this host's. An Event that cannot be written is lost, as in Kubernetes."""
+        the component that it names; "": this host's. An Event that an apiserver refuses is lost, as in Kubernetes."""
         if self._recorder is None:
             self._recorder = EventRecorder(self, self.rpc.host)
             self._recorder.delay = self.event_delay
+            self._recorder.retry = self.event_retry
         self._recorder.record(about, type, reason, message, source)
 
     # ── requests ─────────────────────────────────────────────────────────────────────────────────────────────

@@ -1,5 +1,9 @@
 """Records Events in the background; equal ones become one object with a count. An Event that cannot be written is
-dropped."""
+dropped, unless its recorder retries.
+
+One that retries follows client-go (tools/record). An Event that reaches no apiserver is tried twelve times, and the
+others wait behind it. So a node's Events outlast an outage, except one for every two minutes of it. An Event that an
+apiserver refuses is lost."""
 
 import asyncio
 from collections import OrderedDict
@@ -33,10 +37,12 @@ MAX_SIMILAR, SIMILAR_SECONDS = 25, 60.0
 COMBINED = "(combined from similar events): "
 MAX_QUEUED = 1000
 """Events that wait to be written; further ones are dropped."""
+MAX_TRIES = 12
 MAX_CORRELATED = 4096
 """Recent Events that are remembered to count repetitions."""
 _ROUTINE = ("ScalingReplicaSet", "SuccessfulCreate", "SuccessfulDelete", "Scheduled", "Pulling", "Created", "Started")
 """Events with these reasons only repeat what the changes of the objects show."""
+_UNREACHED = ("Timeout", "ServiceUnavailable")
 _COMPONENTS = {"scheduler": "default-scheduler"}
 """Kubernetes' names of components that are called otherwise here."""
 
@@ -56,6 +62,8 @@ class _Occurrence:
     first: float
     last: float
     count: int = 1
+    name: str = ""
+    """The name of its Event, once that was sent. A second try has the same, in case the first has had its effect."""
 
 
 class EventRecorder:
@@ -72,6 +80,11 @@ class EventRecorder:
         self._task: asyncio.Task[None] | None = None
         self._nanoseconds = 0
         self.delay = 0.0
+        self.retry = 0.0
+        """Seconds between the tries of an Event that reaches no apiserver. With 0 there is only one."""
+        self._unsent: dict[Key, _Occurrence] = {}
+        """Those of the last bundle that have reached no apiserver."""
+        self._tries = 0
 
     def record(self, about: Object, type: str, reason: str, message: str, source: str = "") -> None:
         """`source`: the component; "": the one that runs on this host."""
@@ -110,8 +123,26 @@ class EventRecorder:
                 await asyncio.gather(*repeated)
             if bundle:
                 await self._create(bundle)
+            if self._unsent:
+                self._requeue()
+                await asyncio.sleep(self.retry * (self._host.rng.random() if self._tries == 1 else 1.0))
+                continue
+            self._tries = 0
             if FEW < len(self._queue) < MAX_QUEUED // 2:
                 await asyncio.sleep(deferral(clock.monotonic() - began))
+
+    def _requeue(self) -> None:
+        """Puts the unsent Events back at the front of the queue, without the first if its tries are used up."""
+        queue, self._unsent = self._unsent, {}
+        self._tries = (self._tries + 1) % MAX_TRIES
+        if not self._tries:
+            del queue[next(iter(queue))]
+        for key, later in self._queue.items():
+            if (earlier := queue.get(key)) is not None:
+                earlier.message, earlier.last, earlier.count = later.message, later.last, earlier.count + later.count
+            else:
+                queue[key] = later
+        self._queue = queue
 
     async def _count(self, key: Key, bundle: dict[Key, _Occurrence]) -> None:
         """Takes it out of the bundle, unless its Event has expired."""
@@ -128,7 +159,9 @@ class EventRecorder:
         except StatusError as error:
             if error.reason == "NotFound":
                 return
-            self._failed(error)
+            if self._is_retried(error):
+                self._correlated[key] = name, count - occurrence.count
+            self._failed(error, {key: occurrence})
         del bundle[key]
 
     async def _create(self, bundle: dict[Key, _Occurrence]) -> None:
@@ -140,25 +173,31 @@ class EventRecorder:
                 for event in events:
                     await self._writer.create(event)
         except StatusError as error:
-            self._failed(error)
+            self._failed(error, bundle)
             return
         for key, event in zip(bundle, events, strict=True):
             self._correlated[key] = name_of(event), event["count"]
         while len(self._correlated) > MAX_CORRELATED:
             self._correlated.popitem(last=False)
 
-    def _failed(self, error: StatusError) -> None:
-        if error.definite and error.is_transient:  # no apiserver serves: each further bundle would wait as long
+    def _is_retried(self, error: StatusError) -> bool:
+        return bool(self.retry) and error.reason in _UNREACHED and not error.details.get("storeFailed")
+
+    def _failed(self, error: StatusError, bundle: dict[Key, _Occurrence]) -> None:
+        if self._is_retried(error):
+            self._unsent |= bundle
+        elif error.definite and error.is_transient:  # no apiserver serves: each further bundle would wait as long
             self._queue.clear()
 
     def _event(self, key: Key, occurrence: _Occurrence) -> Object:
         about = occurrence.about
         type, reason, source = key[2:5]
         namespace = namespace_of(about) or "default"
+        occurrence.name = occurrence.name or f"{name_of(about)}.{self._suffix(occurrence.first)}"
         return {
             "apiVersion": "v1",
             "kind": "Event",
-            "metadata": {"name": f"{name_of(about)}.{self._suffix(occurrence.first)}", "namespace": namespace},
+            "metadata": {"name": occurrence.name, "namespace": namespace},
             "involvedObject": object_reference(about),
             "type": type,
             "reason": reason,

@@ -3,6 +3,9 @@
 `node/agent.py` registers the node and writes its status, and `node/lease.py` renews its Lease; `pods.py` has a
 `podworker.py` for each pod; `server.py` answers logs and exec on the bus; `https` serves metrics; `node_disks.py`
 reports the disks in use; `eviction` ends pods when the node runs short.
+
+Pods come only from the API. So a kubelet that starts without it leaves the containers that it finds alone, and neither
+probes nor restarts them. `nodes/api_requests.py` lists what else depends on the API.
 """
 
 import asyncio
@@ -53,6 +56,7 @@ async def run(host: Host, config: Config) -> None:
     client = Client(rpc, config.apiservers, timeout=config.timing.request_timeout, user=f"system:node:{config.node}")
     client.limit = bucket_for(config.timing.kubelet_qps, config.timing.kubelet_burst)
     client.event_delay = config.report_delay
+    client.event_retry = config.timing.node_status_update  # both are 10 s in Kubernetes
     forked = None if config.runtime == "simulated" else _forked_runtime(host, config)
     runtime: Runtime = forked or _simulated_runtime(host, config)
     async with asyncio.TaskGroup() as group:
@@ -93,6 +97,8 @@ async def run(host: Host, config: Config) -> None:
         node.on_change(lambda old, new: agent.observe(new))
         node.on_change(lambda old, new: context.disks.observe(new))
         group.create_task(informers.run())
+        if config.service_links:
+            context.cache.watch_services()
         group.create_task(agent.run())
         await node.wait_synced()  # pods are admitted by the Node's labels and taints
         mine = informers.add("Pod", fields=f"spec.nodeName={config.node}")

@@ -31,7 +31,7 @@ class Config:
     root: str = ""
     stages: dict[str, Any] = field(default_factory=dict)
     service_links: bool = True
-    """Set {SVC}_SERVICE_HOST and the like in containers (one request for the Services of the namespace per start)."""
+    """Set {SVC}_SERVICE_HOST and the like in containers (one watch of all Services)."""
     version: str = ""
     """What the node reports; by default the apiserver's release, marked if its containers are simulated."""
     images: ImageSource = field(default_factory=ImageSource)

@@ -4,6 +4,7 @@ over."""
 import asyncio
 import base64
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import replace
 from typing import Literal, Protocol
 
@@ -11,25 +12,38 @@ from cluster.api import meta, quantity
 from cluster.api.placeholders import GUESS_ID, IMITATION, NOT_PULLED, PLACEHOLDER_ID
 from cluster.api.pod_limits import limits_of
 from cluster.api.variables import expand
-from cluster.base.errors import StatusError
 from nodes.container_model.manifest import Manifest, manifest_of
 from nodes.container_model.variables import VARIABLES
 from nodes.kubelet import env_file
+from nodes.kubelet.api_cache import NotCached
 from nodes.kubelet.context import KubeletContext
-from nodes.kubelet.environment import MissingReference, env_files, environment, references, token_requests
+from nodes.kubelet.environment import MissingReference, Source, env_files, environment, references
 from nodes.kubelet.eviction.qos import oom_score_adj
 from nodes.kubelet.isolation import isolation_of
 from nodes.kubelet.observed_state import ContainerFacts, Object, PodFacts, key_of
 from nodes.kubelet.pod_dns import hostname_environment, resolver_environment
 from nodes.kubelet.podstate import LEAST_GRACE
 from nodes.kubelet.probes import with_address
-from nodes.kubelet.storage.volumes import image_sources, mounts_of, volumes_of, with_read_only_claims
+from nodes.kubelet.storage.volumes import image_sources, mounts_of, with_read_only_claims
 from nodes.runtime.absent_image import imitation_warning
 from nodes.runtime.interface import IDLE_IMAGE, Container, ContainerKey, ContainerSpec, RuntimeFailure, Volume
 
 CONFIG_ERROR = "CreateContainerConfigError"
-HOME = "default"
-"""The namespace of the Service `kubernetes`."""
+
+
+class StartNeedsApi(RuntimeFailure):
+    """A container's variables come from an object of which the kubelet has no copy. `uncached` names that."""
+
+    def __init__(self, error: NotCached) -> None:
+        super().__init__(CONFIG_ERROR, str(error))
+        self.uncached = f"{error.kind} {error.name}" if error.name else "the Services"
+
+
+def register_references(context: KubeletContext, pod: Object) -> None:
+    """Begins to watch what the pod's containers need at their starts, apart from volumes."""
+    for container in (*(pod["spec"].get("initContainers") or ()), *pod["spec"]["containers"]):
+        context.cache.register(pod, references(pod, container), keeps_reading=False)
+    context.cache.register(pod, _pull_secret_sources(context, pod), keeps_reading=True)
 
 
 async def start_container(
@@ -38,24 +52,23 @@ async def start_container(
     container: Object,
     attempt: int,
     ip: str,
-    volumes: Mapping[str, Volume] | None = None,
+    volumes: Mapping[str, Volume],
 ) -> Container:
     """Pull the image, resolve references, create and start, with Events. RuntimeFailure has the reason why the
-    container waits. `volumes`: those of the pod that are mounted; None: read them now."""
+    container waits. `volumes`: those of the pod that are mounted."""
     is_idle = container.get("image") == IDLE_IMAGE
     if not is_idle:
         await _pull(context, pod, container.get("image", ""), container.get("imagePullPolicy"))
     for source in image_sources(pod, container):
         await _pull(context, pod, source.get("reference", ""), source.get("pullPolicy"))
     try:
-        if volumes is None:
-            volumes = await _read_volumes(context, pod, container)
         spec = await container_spec(context, pod, container, attempt, ip, volumes)
     except MissingReference as missing:
         context.emit(pod, "Warning", "Failed", f"Error: {missing}")
         raise RuntimeFailure(CONFIG_ERROR, str(missing)) from missing
-    except StatusError as error:
-        raise RuntimeFailure(CONFIG_ERROR, f"could not be looked up: {error}") from error
+    except NotCached as error:
+        context.emit(pod, "Warning", "Failed", f"Error: {error}")
+        raise StartNeedsApi(error) from error
     name = container["name"]
     try:
         started = await context.runtime.start(spec)
@@ -103,23 +116,26 @@ async def _pull(context: KubeletContext, pod: Object, image: str, policy: str | 
         context.emit(pod, "Normal", "Pulled", f'Successfully pulled image "{image}". Image size: {pulled.size} bytes.')
 
 
+def _pull_secret_sources(context: KubeletContext, pod: Object) -> list[Source]:
+    """Returns the pod's imagePullSecrets, if this kubelet downloads images."""
+    if not context.config.images.pull:
+        return []
+    return [("Secret", each["name"]) for each in pod["spec"].get("imagePullSecrets") or () if each.get("name")]
+
+
 async def _pull_secrets(context: KubeletContext, pod: Object) -> tuple[bytes, ...]:
-    """Reads the pod's imagePullSecrets, if this kubelet downloads images. A missing one only warns."""
-    names = [each.get("name") for each in pod["spec"].get("imagePullSecrets") or () if each.get("name")]
-    if not (names and context.config.images.pull):
-        return ()
-    wanted = [("Secret", name) for name in names]
-    try:
-        found = await context.volume_sources.objects(meta.namespace_of(pod), wanted, fresh=True)
-    except StatusError:
-        found = {}
+    """Reads the pod's imagePullSecrets. One that is missing, or is not in the cache, only warns."""
+    wanted, found = _pull_secret_sources(context, pod), {}
+    for source in wanted:
+        with suppress(NotCached):
+            found |= await context.cache.objects(pod, [source])
     keys = {"kubernetes.io/dockerconfigjson": ".dockerconfigjson", "kubernetes.io/dockercfg": ".dockercfg"}
     usable = {
         name: data
         for (_, name), secret in found.items()
         if (data := (secret.get("data") or {}).get(keys.get(secret.get("type", ""))))
     }
-    if missing := ", ".join(name for name in names if name not in usable):
+    if missing := ", ".join(name for _, name in wanted if name not in usable):
         text = f"Cannot read the pull secrets {missing}; each must exist with the type kubernetes.io/dockerconfigjson"
         context.emit(pod, "Warning", "FailedToRetrieveImagePullSecret", text)
     return tuple(map(base64.b64decode, usable.values()))
@@ -129,17 +145,8 @@ async def container_spec(
     context: KubeletContext, pod: Object, container: Object, attempt: int, ip: str, volumes: Mapping[str, Volume]
 ) -> ContainerSpec:
     namespace = meta.namespace_of(pod)
-    sources = await context.volume_sources.objects(namespace, references(pod, container), fresh=True)
-    services: list[Object] = []
-    linked = (pod.get("spec") or {}).get("enableServiceLinks", True)
-    if context.config.service_links and linked:
-        answer = await context.client.list("Service", namespace, resource_version="0")
-        services = answer["items"]
-    if context.config.service_links and (
-        namespace != HOME or not linked
-    ):  # every pod gets the address of the apiserver
-        answer = await context.client.list("Service", HOME, fields="metadata.name=kubernetes", resource_version="0")
-        services = [*services, *answer["items"]]
+    services = await context.cache.services(namespace)
+    sources = await context.cache.objects(pod, references(pod, container))
     files = {
         (volume, path): context.volume_store.read(meta.uid_of(pod), Volume(volume), path, env_file.MAX_BYTES + 1)
         for volume, path in env_files(container)
@@ -203,13 +210,6 @@ def _exec_commands(container: Object, env: Mapping[str, str]) -> dict[str, tuple
         for name, handler in handlers.items()
         if handler and handler.get("exec")
     }
-
-
-async def _read_volumes(context: KubeletContext, pod: Object, container: Object) -> dict[str, Volume]:
-    found = await context.volume_sources.objects(meta.namespace_of(pod), references(pod), fresh=True)
-    tokens = {each: (await context.volume_sources.token(pod, each, None)).text for each in token_requests(pod)}
-    around = replace(context.environment_sources("", found, []), tokens=tokens)
-    return {volume.name: volume for volume in volumes_of(pod, container, around)}
 
 
 async def run_hook(

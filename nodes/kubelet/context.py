@@ -12,6 +12,7 @@ from cluster.client.client import Client
 from cluster.config.address_plan import is_private
 from cluster.world.host import Host
 from nodes.kubelet.admit import admit, admit_ports, admit_sysctls, admit_taints, requests
+from nodes.kubelet.api_cache import ApiCache
 from nodes.kubelet.config import Config
 from nodes.kubelet.environment import EnvironmentSources
 from nodes.kubelet.eviction.pressure import Pressure
@@ -54,6 +55,7 @@ class KubeletContext:
     runtime_health: RuntimeHealth = field(init=False)
     settings: KubeletSettings = field(init=False)
     volume_store: VolumeStore = field(init=False)
+    cache: ApiCache = field(init=False)
     volume_sources: VolumeSources = field(init=False)
     disks: NodeDisks = field(init=False)
     started_at: float = field(init=False)
@@ -67,7 +69,8 @@ class KubeletContext:
         self._last_address = LastAddress(self.host.disk)
         self.pool.resume_after(self._last_address.saved)
         self.volume_store = _volume_store(self.config.root)
-        self.volume_sources = VolumeSources(self.client, self.host.clock, self.config.timing.volume_refresh / 2)
+        self.cache = ApiCache(self.client, self.config, self.group)
+        self.volume_sources = VolumeSources(self.client, self.host.clock)
         self.disks = NodeDisks(self.host, self.config, self.client, self.volume_store)
 
     @classmethod
@@ -123,7 +126,8 @@ class KubeletContext:
         return ip
 
     def release(self, uid: str) -> None:
-        """Free the pod's resources and its address."""
+        """Free the pod's resources, its address and its watches."""
+        self.cache.unregister(uid)
         self.admitted.pop(uid, None)
         self.host_ports.pop(uid, None)
         self.pool.release(uid, self.host.clock.monotonic())

@@ -15,6 +15,7 @@ from cluster.faults.container_rules import (
     PauseContainer,
     StressContainer,
 )
+from cluster.journal.decisions.failed_requests import FAILING
 from cluster.journal.decisions.values import Aspect, Decision, Earlier, Saw, Started, Struck, Trigger
 from cluster.world.cpu.shortage import SHORT
 from nodes.kubelet.observed_state import EVICTED, NEVER, NODE_SHUTDOWN, TERMINATED, Object, PodFacts, Termination
@@ -203,6 +204,11 @@ class PodDecisions(NamedTuple):
         if failure.reason == KEPT_DOWN:
             because = _struck([*self.met(name), *self.in_force(name)], KillContainer)
             return Decision(self.subject, "container-kept-down", facts, because)
+        if failure.uncached:
+            ended = self.facts.of(name).ended
+            need = self._bound() if ended is None else (self._after_end(name, ended),)
+            facts["uncached"] = failure.uncached
+            return Decision(self.subject, "container-awaits-api", facts, (*need, FAILING))
         because = _struck(self.in_force(name), IdleContainer) or self._manifest()
         facts["message"] = failure.message[:MESSAGE_LENGTH]
         return Decision(self.subject, "container-cannot-start", facts, because)

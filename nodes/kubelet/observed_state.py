@@ -53,6 +53,8 @@ class StartFailure:
     message: str
     at: float
     count: int = 1
+    uncached: str = ""
+    """Names what the start needs from the API, if it has failed because the kubelet has no copy of that."""
 
 
 Phase = Literal["waiting", "starting", "running", "exited"]
@@ -96,7 +98,7 @@ class ContainerFacts:
             streak=streak,
         )
 
-    def with_start_failure(self, reason: str, message: str, at: float) -> ContainerFacts:
+    def with_start_failure(self, reason: str, message: str, at: float, uncached: str = "") -> ContainerFacts:
         """The start failed: back to the state before it."""
         count = self.start_failure.count + 1 if self.start_failure else 1
         return ContainerFacts(
@@ -104,7 +106,7 @@ class ContainerFacts:
             "exited" if self.attempt > 0 else "waiting",
             image_id=self.image_id,
             ended=self.last,
-            start_failure=StartFailure(reason, message, at, count),
+            start_failure=StartFailure(reason, message, at, count, uncached),
             streak=max(self.streak - 1, 0),
         )
 

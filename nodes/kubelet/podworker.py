@@ -9,7 +9,14 @@ from cluster.api import meta, views
 from cluster.base.errors import StatusError
 from cluster.client.sharing import share_parts
 from cluster.config.address_plan import is_private
-from nodes.kubelet.container_lifecycle import KILL_RETRY, ContainerStopper, run_hook, start_container
+from nodes.kubelet.container_lifecycle import (
+    KILL_RETRY,
+    ContainerStopper,
+    StartNeedsApi,
+    register_references,
+    run_hook,
+    start_container,
+)
 from nodes.kubelet.context import KubeletContext
 from nodes.kubelet.decision_log import DecisionLog
 from nodes.kubelet.idling import Idling
@@ -81,6 +88,7 @@ class PodWorker:
         self._not_applied = self._gaps() if self.facts.containers else {}
         """The fields that an Event has named. An earlier boot has reported those of a pod that it started."""
         if self._has_live_containers() or not is_ending(pod, self.facts, context.instant()):
+            register_references(context, pod)
             self._volumes.start()
         self.idling.follow_rules()  # a fault may have begun or ended while the kubelet was down
 
@@ -350,8 +358,9 @@ class PodWorker:
             )
         except RuntimeFailure as failure:
             at = self._context.host.clock.monotonic()
+            uncached = failure.uncached if isinstance(failure, StartNeedsApi) else ""
             self.facts = self.facts.put(
-                name, self.facts.of(name).with_start_failure(failure.reason, failure.message, at)
+                name, self.facts.of(name).with_start_failure(failure.reason, failure.message, at, uncached)
             )
             self.schedule_sync()
             return

@@ -242,7 +242,7 @@ def test_a_packed_kubelet_starts_a_pod_with_one_status_and_no_token_but_waits_fo
         bench.pod(name, {"name": "main", "image": "nginx", "volumeMounts": mounts}, volumes=list(volumes))
 
     async def scenario(bench):
-        await bench.boot(packed=config["packed"], report_delay=config["report_delay"])
+        await bench.boot(**{name: config[name] for name in ("packed", "report_delay", "service_links")})
         add(bench, "quick", token)
         add(bench, "waiting", token, {"name": "settings", "configMap": {"name": "late"}})
         await eventually(lambda: bench.ready("quick") and bool(bench.events("Started")), within=5)
@@ -252,7 +252,8 @@ def test_a_packed_kubelet_starts_a_pod_with_one_status_and_no_token_but_waits_fo
         ]
         bench.api.put({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "late", "namespace": "default"}})
         await eventually(lambda: bench.ready("waiting"), within=30)
-        assert await senders(bench.world, "configmap.get") == {"kubelet-0"}
+        assert await senders(bench.world, "configmap.watch") == {"kubelet-0"}
+        assert not await senders(bench.world, "service.watch")
         assert not await senders(bench.world, "serviceaccount.token")
 
     play(scenario)

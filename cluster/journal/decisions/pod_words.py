@@ -181,6 +181,7 @@ SENTENCES: Mapping[str, str | Callable[[Facts], str]] = {
     "container-backoff": _container("waits {seconds:g} s before it starts {it} again (CrashLoopBackOff)"),
     "container-kept-down": _container("cannot start {it}, which a fault keeps down"),
     "container-cannot-start": _container("cannot start {it}: {message}"),
+    "container-awaits-api": _container("needs the API to start {it}, since it has no copy of {uncached}"),
     "cpu-short": _short_of_cpu,
     "cpu-enough": "has no more requests that wait for CPU in container {container} of {name}",
     # kube-proxy

@@ -14,6 +14,7 @@ from cluster.api import meta
 from cluster.api.core.volume_views import PROVISIONED_BY, attachable_name, claims_of, single_node
 from cluster.api.service_account import TOKEN_VOLUME_PREFIX
 from cluster.base.errors import StatusError
+from nodes.kubelet.api_cache import NotCached
 from nodes.kubelet.context import KubeletContext
 from nodes.kubelet.decision_log import DecisionLog
 from nodes.kubelet.environment import MissingReference, TokenRequest, references, token_requests
@@ -65,6 +66,8 @@ class PodVolumes:
             return
         worker.facts = replace(worker.facts, mounted=False)
         self.first_attempt = True
+        to_mount = [each for each in mounted_volumes(worker.pod) if each["name"] not in self.mounted]
+        self._context.cache.register(worker.pod, references({"spec": {"volumes": to_mount}}), keeps_reading=True)
         if worker.facts.containers and any(claims_of(worker.pod)):
             self._context.disks.adopt(worker.uid)
         self._tasks.append(self._context.spawn(self._keep_mounted()))
@@ -151,7 +154,7 @@ class PodVolumes:
                     await self._set_up(declared, persistent)
                 else:
                     unattached.append(name)
-            except (MissingReference, RuntimeFailure, StatusError) as error:
+            except (MissingReference, NotCached, RuntimeFailure, StatusError) as error:
                 shown = name if persistent is None else meta.name_of(persistent)
                 if known is None or not isinstance(error, StatusError):
                     problems[name] = f'MountVolume.SetUp failed for volume "{shown}" : {error}'
@@ -181,8 +184,7 @@ class PodVolumes:
         only = {"spec": {"volumes": [declared]}}
         for request in token_requests(only):
             self._tokens[request] = await context.volume_sources.token(pod, request, self._tokens.get(request))
-        fresh = not self._worker.facts.mounted
-        found = await context.volume_sources.objects(meta.namespace_of(pod), references(only), fresh=fresh)
+        found = await context.cache.objects(pod, references(only))
         tokens = {request: token.text for request, token in self._tokens.items()}
         volume = volume_of(pod, declared, replace(context.environment_sources("", found, []), tokens=tokens))
         if persistent is not None:

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.base.errors import StatusError
 from cluster.bus.rpc import Request, Rpc
+from nodes.kubelet.api_cache import NotCached
 from nodes.kubelet.container_lifecycle import container_spec, run_hook
 from nodes.kubelet.context import KubeletContext
 from nodes.kubelet.environment import MissingReference
@@ -60,7 +61,7 @@ class Recoveries:
             await pod.stop()
             volumes = pod.volumes_in(body["folder"], body["volumes"], is_tracked=body["tracked"])
             await pod.start(volumes, body["within"])
-        except (RuntimeFailure, MissingReference, ValueError) as failure:
+        except (RuntimeFailure, MissingReference, NotCached, ValueError) as failure:
             raise StatusError("ServiceUnavailable", str(failure)) from None
         return pod.look()
 

@@ -1,4 +1,4 @@
-"""Reads from the API what the volumes of pods are made of: ConfigMaps, Secrets, tokens, claims and their volumes."""
+"""Reads from the API what volumes need and `api_cache.py` does not watch: tokens, claims and their volumes."""
 
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
@@ -8,7 +8,7 @@ from cluster.api.core.volume_views import RESIZE_PENDING, ClaimUse
 from cluster.base.errors import StatusError
 from cluster.client.client import Client
 from cluster.world.host import Clock
-from nodes.kubelet.environment import MissingReference, Source, TokenRequest
+from nodes.kubelet.environment import MissingReference, TokenRequest
 from nodes.kubelet.observed_state import Instant, Object
 
 CLAIM, VOLUME = "PersistentVolumeClaim", "PersistentVolume"
@@ -20,32 +20,20 @@ RENEW_AT, RENEW_AFTER = 0.8, 24 * 3600.0
 class Token:
     text: str
     renew: Instant
+    expires: Instant
 
 
 class VolumeSources:
-    """MissingReference says what does not exist; StatusError that the API gave no answer. `share`: for so many seconds
-    one read of a ConfigMap or Secret serves all running pods of the node."""
+    """MissingReference says what does not exist; StatusError that the API gave no answer."""
 
-    def __init__(self, client: Client, clock: Clock, share: float) -> None:
-        self._client, self._clock, self._share = client, clock, share
-        self._recent: dict[tuple[str, Source], Object | None] = {}
-        self._recent_since = 0.0
-
-    async def objects(self, namespace: str, wanted: list[Source], *, fresh: bool) -> dict[Source, Object]:
-        """Those of `wanted` that exist."""
-        if self._clock.monotonic() - self._recent_since >= self._share:
-            self._recent, self._recent_since = {}, self._clock.monotonic()
-        recent = self._recent
-        for source in wanted:
-            if fresh or (namespace, source) not in recent:
-                recent[namespace, source] = await self._find(*source, namespace)
-        return {source: obj for source in wanted if (obj := recent[namespace, source]) is not None}
+    def __init__(self, client: Client, clock: Clock) -> None:
+        self._client, self._clock = client, clock
 
     async def token(self, pod: Object, request: TokenRequest, known: Token | None) -> Token:
         """A token that ends with the pod: `known` until it is due. Both clocks count, because one may jump back and the
-        other stands still while the machine sleeps."""
+        other stands still while the machine sleeps. If the renewal fails, `known` serves until it expires."""
         mono, wall = self._clock.monotonic(), self._clock.now()
-        if known is not None and mono < known.renew.mono and wall < known.renew.wall:
+        if known is not None and self._is_before(known.renew):
             return known
         audience, seconds = request
         account = pod["spec"].get("serviceAccountName") or "default"
@@ -54,9 +42,17 @@ class VolumeSources:
         try:
             answer = await self._client.create_token(meta.namespace_of(pod), account, spec)
         except StatusError as error:
-            raise MissingReference(f"failed to fetch token: {error.message}") from None
+            if known is None:
+                raise MissingReference(f"failed to fetch token: {error.message}") from None
+            if self._is_before(known.expires):
+                return known
+            raise MissingReference(f'token "{account}" expired and refresh failed: {error.message}') from None
         good = min(RENEW_AT * seconds, RENEW_AFTER)
-        return Token(answer["status"]["token"], Instant(mono + good, wall + good))
+        expires = Instant(mono + seconds, wall + seconds)
+        return Token(answer["status"]["token"], Instant(mono + good, wall + good), expires)
+
+    def _is_before(self, instant: Instant) -> bool:
+        return self._clock.monotonic() < instant.mono and self._clock.now() < instant.wall
 
     async def persistent_volume(self, pod: Object, use: ClaimUse, *, started: bool) -> Object:
         """The volume of one of the pod's claims. A pod that has `started` keeps a claim that is being deleted."""

@@ -27,18 +27,6 @@ from nodes.runtime.interface import Mount, Volume
 FILE_SOURCES = ("configMap", "secret", "downwardAPI")
 
 
-def volumes_of(pod: Object, container: Object, around: EnvironmentSources) -> tuple[Volume, ...]:
-    """The volumes that the container mounts. MissingReference for those that are not possible."""
-    declared = {volume["name"]: volume for volume in (pod.get("spec") or {}).get("volumes") or ()}
-    names = dict.fromkeys(mount["name"] for mount in container.get("volumeMounts") or ())
-    result = []
-    for name in names:
-        if name not in declared:
-            raise MissingReference(f"volume {name!r} is mounted but the pod has no such volume")
-        result.append(volume_of(pod, declared[name], around))
-    return tuple(result)
-
-
 def mounts_of(container: Object, env: Mapping[str, str] | None = None) -> tuple[Mount, ...]:
     """Returns a container's mounts. Raises MissingReference if its `env` gives a subPathExpr no valid value."""
     return tuple(

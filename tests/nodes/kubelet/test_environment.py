@@ -16,7 +16,7 @@ from nodes.kubelet.environment import (
     references,
     service_links,
 )
-from nodes.kubelet.storage.volumes import mounts_of, volumes_of
+from nodes.kubelet.storage.volumes import mounts_of, volume_of
 from tests.nodes.kubelet.fakes import pod
 
 PAINT = {"metadata": {"name": "paint"}, "data": {"colour": "red", "size": "9"}}
@@ -120,8 +120,8 @@ def test_references_are_found_once() -> None:
 
 
 def mounted(volume: dict[str, Any]) -> Any:
-    container = {"name": "main", "volumeMounts": [{"name": "v", "mountPath": "/etc/x"}]}
-    return volumes_of(pod(volumes=[{"name": "v", **volume}]), container, AROUND)[0]
+    declared = {"name": "v", **volume}
+    return volume_of(pod(volumes=[declared]), declared, AROUND)
 
 
 def test_volumes() -> None:
@@ -167,5 +167,5 @@ def test_a_volume_in_memory_has_the_least_of_its_own_its_pods_and_its_nodes_limi
     containers = [{"resources": {"limits": {"memory": each} if each else {}}} for each in limits]
     spec = {"containers": containers, "volumes": [{"name": "v", "emptyDir": {"medium": "Memory", "sizeLimit": size}}]}
     around = EnvironmentSources(allocatable={"memory": 1 << 30})
-    [volume] = volumes_of({"metadata": {"name": "p"}, "spec": spec}, {"volumeMounts": [{"name": "v"}]}, around)
+    volume = volume_of({"metadata": {"name": "p"}, "spec": spec}, spec["volumes"][0], around)
     assert volume.capacity == expected << 20
