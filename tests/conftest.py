@@ -3,6 +3,7 @@
 Must not hold anything that only one folder needs.
 """
 
+import fcntl
 import gc
 import os
 import signal
@@ -77,6 +78,19 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     if (lane := config.getoption("--lane")) and collection_path.match("test_*.py"):
         return lane not in lanes.lanes_of_file(collection_path.relative_to(lanes.ROOT).as_posix()) or None
     return None
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, object, object]:
+    """In a new checkout all workers would compile each file at the same time. So they take turns, and one does it."""
+    if not isinstance(collector, pytest.Module):
+        return (yield)
+    with collector.path.open() as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        try:
+            return (yield)
+        finally:
+            fcntl.flock(file, fcntl.LOCK_UN)  # a process that the import has forked would keep the lock
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -45,6 +45,7 @@ NEEDING_LINUX = {
     "what only /proc tells of a process": (
         "capstan/testing/test_grounds.py::test_a_process_that_runs_is_busy_and_one_that_is_gone_is_not",
         "cluster/apiserver/rest/test_metrics.py::test_names_types_labels_and_buckets",
+        "proc/test_process_table.py",
     ),
     "the test finds open files in /proc": (
         "cluster/base/files/test_durable.py::*_synced_*",
