@@ -8,7 +8,7 @@ from dataclasses import asdict, dataclass, fields
 from pathlib import PurePath
 from typing import Any
 
-from cluster.config import added_hosts
+from cluster.config import added_hosts, feature_gates
 from cluster.config.addresses import (
     BALANCER,
     CLOUD,
@@ -21,7 +21,6 @@ from cluster.config.cluster_names import HUB
 from cluster.config.node_hosts import CONTROL_PLANE_ROLE, NODE_COMPONENTS, host_on
 from cluster.config.spec import (
     LAB_PARTS,
-    PROFILES,
     REPAIRED_RAFTOS,
     UNSAFE_SYSCTLS,
     UPSTREAM,
@@ -29,6 +28,7 @@ from cluster.config.spec import (
     ClusterSpec,
     Etcd,
     Member,
+    Timing,
     default_pack,
     labs_in,
 )
@@ -339,6 +339,11 @@ def _store_dependence(spec: ClusterSpec, i: int, *, https: bool) -> dict[str, An
     return settings
 
 
+def _gates_of(spec: ClusterSpec, component: str) -> dict[str, Any]:
+    gates = feature_gates.of_component(spec.feature_gates, component)
+    return {"feature_gates": gates} if gates else {}
+
+
 def _api_place(spec: ClusterSpec, machine: str) -> dict[str, Any]:
     address, port = api_endpoint(spec.subnet, machine)
     return {"address": address, "port": port}
@@ -360,7 +365,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
         **_store_dependence(spec, i, https=folders is not None and bool(folders.pki)),
     }
     common = {"apiservers": (f"apiserver-{i}",), "timing": timing}  # only their own machine's, as under kubeadm
-    manager: dict[str, Any] = dict(common)
+    manager: dict[str, Any] = common | _gates_of(spec, "controller-manager")
     scheduler: dict[str, Any] = dict(common)
     if spec.scheduler_config:
         scheduler["configuration"] = dict(spec.scheduler_config)
@@ -368,7 +373,7 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
         server["window_seconds"] = 5 * spec.timing.watch_keepalive  # a broken watch is noticed within four
         scheduler["percentage_of_nodes_to_score"] = 2  # 100 nodes, also of 5,000
         # A new leader needs seconds to fill its caches, which only a long Lease outlasts.
-        if spec.masters > 1 and spec.timing.leader_lease >= PROFILES["kubernetes"].leader_lease:
+        if spec.masters > 1 and spec.timing.has_long_leases:
             manager["warm_standby"] = scheduler["warm_standby"] = False
     if folders is not None and folders.pki:
         pki = folders.pki
@@ -403,7 +408,8 @@ def master_hosts(spec: ClusterSpec, i: int, folders: ClusterPaths | None = None)
         if host.name in upstream_programs(spec):
             url = api_url(spec.subnet, machine)
             options = dict(spec.scheduler_config) if host.component == "scheduler" else {}
-            upstream = _program_spec(spec, host.name, folders, **common, server=url, options=options)
+            gates = _gates_of(spec, host.component)
+            upstream = _program_spec(spec, host.name, folders, **common, **gates, server=url, options=options)
             hosts[at] = Placement(host.name, machine, upstream)
     if spec.cloud:
         cloud = Spec("cluster.controllers.cloud.manager:run", common)
@@ -421,6 +427,7 @@ def member_spec(hub: ClusterSpec, member: Member, subnet: int) -> ClusterSpec:
     names = ("profile", "runtime", "bus_curve", "strict_images", "dns", "dns_upstream", "pull", "track_volumes")
     shared, timing = {name: getattr(hub, name) for name in names}, hub.timing.federated(member.masters)
     shared |= {"pod_network": hub.pod_network, "member_ranges": hub.addresses.private, "timers": hub.timers}
+    shared["feature_gates"] = hub.feature_gates
     return ClusterSpec(member.masters, member.workers, subnet=subnet, timing=timing, **shared)
 
 
@@ -485,17 +492,26 @@ def store_config(spec: ClusterSpec) -> dict[str, Any]:
     options = {**spec.store_options, **whole}
     large = _LARGE_STORE if spec.engine == "raft" and default_pack(spec.workers) else {}
     is_our_raft = spec.engine == "raft" and not _has_replaced_store(spec)
-    if spec.timing.store_retransmit and is_our_raft:
-        options.setdefault("retransmit", spec.timing.store_retransmit)
-        if not spec.pack:  # etcd's election timeout never grows, but packed workers can keep the computer very busy
-            options.setdefault("patience", 1)
-    if is_our_raft and spec.blocks_for_syncs:
-        options.setdefault("blocking_sync", True)
-    if ELECTION in spec.timers and is_our_raft:
-        options.setdefault("patience", 1)  # a timeout that the user has set does not grow
-    if spec.timing.is_aligned and is_our_raft and spec.masters > 1:
-        options.setdefault("gather_period", spec.timing.leader_renew)
+    if is_our_raft:
+        options = _raft_pace(spec) | options
     return {**ENGINES[spec.engine].config(founders, spec.timing), **large, **options}
+
+
+def _raft_pace(spec: ClusterSpec) -> dict[str, Any]:
+    """Returns the options of our Raft that follow from the cluster's timers."""
+    timing = spec.timing
+    pace: dict[str, Any] = {"retransmit": timing.store_retransmit}
+    if ELECTION in spec.timers:
+        pace["patience"] = 1  # a timeout that the user has set does not grow
+    elif not spec.pack:  # packed workers can keep the computer too busy even for etcd's timeout
+        pace["patience"] = max(1, Timing().raft_election / timing.raft_election)
+    if spec.blocks_for_syncs:
+        pace["blocking_sync"] = True
+    if spec.blocks_for_syncs and "blocking_sync" not in spec.store_options:  # whoever asks for it wants all of it
+        pace["sync_tolerance"] = timing.store_sync_tolerance
+    if spec.masters > 1:
+        pace["gather_period"] = timing.leader_renew
+    return pace
 
 
 def _has_replaced_store(spec: ClusterSpec) -> bool:
@@ -509,7 +525,7 @@ def _kubelet_paths(folders: ClusterPaths, machine: str, *, real: bool) -> dict[s
 
 def _kubelet_choices(spec: ClusterSpec) -> dict[str, Any]:
     """Returns the options of every kubelet that differ from their defaults."""
-    chosen: dict[str, Any] = {}
+    chosen = _gates_of(spec, "kubelet")
     if spec.allowed_unsafe_sysctls != UNSAFE_SYSCTLS:
         chosen["allowed_unsafe_sysctls"] = spec.allowed_unsafe_sysctls
     if spec.cloud:
@@ -544,7 +560,7 @@ def worker_hosts(spec: ClusterSpec, machine: str, folders: ClusterPaths | None =
         kubelet |= _kubelet_paths(folders, machine, real=real)
     packed = folders is not None and spec.pack > 0 and role == "worker"
     if packed:
-        kubelet["service_links"] = False  # a list of all Services for each start, which no simulated container reads
+        kubelet["service_links"] = False  # a watch of all Services for each node, which no simulated container reads
         kubelet["packed"] = True
         kubelet["report_delay"] = _REPORT_DELAY if default_pack(spec.workers) else 0.0
     proxy = {

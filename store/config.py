@@ -67,6 +67,9 @@ class Config:
     """Whether a member finds out that it could win before it begins a term (etcd: --pre-vote)."""
     blocking_sync: bool = False
     """Whether Raft stands still while the log is synced, as etcd's does. A stalled disk then holds up heartbeats."""
+    sync_tolerance: float = 0.0
+    """With `blocking_sync`, the seconds of each sync for which Raft still goes on. Short timeouts need that, or the
+    ordinary syncs of a busy computer would cause elections."""
     gather_period: float = 0.0
     """Seconds between the ticks at which Kubernetes' Leases are renewed (cluster/base/ticks.py). The leader gathers
     the renewals of a tick for 0.4 heartbeats, and makes one entry of them (0: it never waits)."""
@@ -124,6 +127,7 @@ class Config:
             (0 < self.snapshot_chunk_bytes <= 32 << 20, "snapshot_chunk_bytes", "1 to 32 MiB"),
             (self.watch_chunk > 0, "watch_chunk", "more than 0"),
             (self.retransmit >= 0, "retransmit", "0 s or more"),
+            (self.sync_tolerance >= 0, "sync_tolerance", "0 s or more"),
             (self.gather_period >= 0, "gather_period", "0 s or more"),
             (self.trace >= 0, "trace", "0 s or more"),
         )

@@ -136,9 +136,10 @@ class Member:
         self.config = config
         self.machine = machine
         self._storage = storage
+        self._sync_began = 0.0
         self.delays: DiskDelays | None = None
         if config.blocking_sync:
-            self.delays = DiskDelays(config.heartbeat, machine, publish)
+            self.delays = DiskDelays(max(config.heartbeat, config.sync_tolerance), machine, publish)
             publish = self.delays.note_change
         self._publish = publish
         self._loop = asyncio.get_running_loop()
@@ -292,7 +293,12 @@ class Member:
         """Returns whether turns have to wait for the disk. Both tasks end with a turn.
 
         A call, because mypy would keep the attributes narrowed over a whole turn, and compiled code believes it."""
-        return self._installing is not None or (self._syncing is not None and self.config.blocking_sync)
+        if self._installing is not None:
+            return True
+        return self._syncing is not None and self._has_sync_stopped_raft()
+
+    def _has_sync_stopped_raft(self) -> bool:
+        return self.config.blocking_sync and self._now() - self._sync_began >= self.config.sync_tolerance
 
     def _arm_timer(self) -> None:
         """For the next deadline. A later deadline does not move the timer, which then fires early once: every heartbeat
@@ -554,9 +560,22 @@ class Member:
             self._on_durable()
             self._bus.flush()
         else:
-            if self.delays is not None:
-                self.delays.begin_sync(is_leader=self.node.role is LEADER)
+            self._begin_sync()
             self._syncing = self._loop.create_task(self._sync())
+
+    def _begin_sync(self) -> None:
+        self._sync_began = self._now()
+        if self.delays is not None:
+            self.delays.begin_sync(is_leader=self.node.role is LEADER)
+
+    def _end_sync(self) -> None:
+        if self.delays is not None:
+            self.delays.end_sync()
+        # etcd counts time in ticks of a heartbeat, and loses all but one of those that pass during a sync. Otherwise a
+        # candidate's own sync would use up its timeout, and slow disks could never elect a leader.
+        lost = self._now() - self._sync_began - max(self.config.heartbeat, self.config.sync_tolerance)
+        if self.config.blocking_sync and lost > 0:
+            self.node.stop_timers_for(lost)
 
     def _on_durable(self) -> None:
         """All that was appended is synced: send the messages that waited for it."""
@@ -569,7 +588,6 @@ class Member:
     async def _sync(self) -> None:
         """What turns append meanwhile is for the next sync. A received snapshot, which can only be the last to wait,
         becomes durable in `_install`."""
-        began = self._now()
         try:
             while count := sum(ready.install is None for ready, _ in self._awaiting_sync):
                 last, _ = self._awaiting_sync[count - 1]
@@ -579,18 +597,22 @@ class Member:
                 for _, messages in self._awaiting_sync[:count]:
                     self._send(messages)
                 del self._awaiting_sync[:count]
+                if self._awaiting_sync:
+                    self._go_on_between_syncs()
         except Exception as error:
             self._fail(error)
             return
         self._syncing = None
-        if self.delays is not None:
-            self.delays.end_sync()
-        # etcd counts time in ticks of a heartbeat, and loses all but one of those that pass during a sync. Otherwise a
-        # candidate's own sync would use up its timeout, and slow disks could never elect a leader.
-        lost = self._now() - began - self.config.heartbeat
-        if self.config.blocking_sync and lost > 0:
-            self.node.stop_timers_for(lost)
+        self._end_sync()
         self._turn()
+
+    def _go_on_between_syncs(self) -> None:
+        """Each sync has its own tolerance, and the timer has to run again if the last one has held up a turn."""
+        was_stopped = self._has_sync_stopped_raft()
+        self._end_sync()
+        self._begin_sync()
+        if was_stopped:
+            self._loop.call_soon(self._turn)
 
     async def _install(self, ready: Ready, meta: SnapshotMeta) -> None:
         """A snapshot from the leader replaces the state and the log. There are no turns meanwhile."""

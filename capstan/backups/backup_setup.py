@@ -15,7 +15,7 @@ from cluster.api.scheduling.configuration import profiles_of
 from cluster.apiserver.audit.policy import parse_policy
 from cluster.base.errors import UsageError
 from cluster.base.wording import counted
-from cluster.config import timers
+from cluster.config import feature_gates, timers
 from cluster.config.addresses import machine_ip
 from cluster.config.spec import PROFILES, WORKER_CAPACITY, ClusterSpec, default_pack, parse, stored_spec
 from cluster.topology import store_machines, workers
@@ -79,6 +79,7 @@ def describe(spec: ClusterSpec) -> str:
     words += ["simulated containers"] if spec.runtime == "simulated" else []
     words += ["a private pod network"] if spec.addresses.private else []
     words += ["masters as Nodes"] if spec.master_nodes else []
+    words += [f"feature gates {feature_gates.as_flag(spec.feature_gates)}"] if spec.feature_gates else []
     words += ["the hub of a federation"] if spec.federation else []
     words += [f"zones {','.join(spec.zones)}"] if spec.zones else []
     return ", ".join((*words, *spec.addons, *(f"without {name}" for name in spec.without)))

@@ -29,6 +29,7 @@ from capstan.scenario import crash_states, stated_use
 from capstan.scenario.actions import ACTIONS, RAFT_GROUPS
 from capstan.scenario.cluster_options import apiserver_load, inspection, skip_routine
 from capstan.scenario.cluster_options.added import added_hosts_of
+from capstan.scenario.cluster_options.feature_gates import missing_gates
 from capstan.scenario.cluster_options.timers import missing_timers
 from capstan.scenario.cluster_options.upstream import check_wipe, missing_store_flags, programs_of, unapplied_settings
 from capstan.scenario.model import ClusterShape, Scenario, Step
@@ -141,7 +142,7 @@ def _check_fits(scenario: Scenario, spec: ClusterSpec) -> None:
         missing.append("workers with its `kubelet`")
     if shape.master_nodes and not spec.master_nodes:
         missing.append("`up --master-nodes`")
-    missing += missing_store_flags(shape, spec) + missing_timers(shape, spec)
+    missing += missing_store_flags(shape, spec) + missing_timers(shape, spec) + missing_gates(shape, spec)
     missing += [f"its `{name}`" for name in shape.own_times]
     if shape.capacity:
         missing.append("workers of its `capacity`")

@@ -16,6 +16,7 @@ from capstan.execution.recordings import Recording
 from capstan.execution.timer_phases import SHARED, TimerPhases
 from capstan.nemesis.cordons import OwnCordons, SharedCordons
 from capstan.nemesis.custody import Custody
+from capstan.scenario.cluster_options.feature_gates import gates_of
 from capstan.scenario.model import ClusterShape, MemberShape, Scenario, Workload
 from cluster.api.meta import revision_of
 from cluster.base.errors import UsageError
@@ -148,6 +149,7 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
             kept_code={name: as_texts(files) for name in code if (files := scenario.inputs.program(name))},
             master_nodes=shape.master_nodes,
             kubelet=shape.kubelet,
+            feature_gates=gates_of(shape),
             store_alone=shape.only == "store",
         )
         check_parts(spec, spec.timers)

@@ -512,6 +512,7 @@ class Runner:
             machines={**self._machines, **self.workloads.machines},
             timing=asdict(context.spec.timing),
             timers=dict(context.spec.timers),
+            feature_gates=dict(context.spec.feature_gates),
             store_options=cluster_setup.applied_store_options(context),
             phases=dict(self.log.phases),
             complete=self._complete,

@@ -191,7 +191,7 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
     }
 
 
-_IN_EVERY_CLUSTER = """created-once finalizers-held status-apart one-holder-per-lease garbage-collected one-incarnation
+_IN_EVERY_CLUSTER = """created-once finalizers-held status-apart garbage-collected one-incarnation
 replicas-reached steady-state""".split()
 
 
@@ -225,6 +225,7 @@ def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
         checks += [{"runs-once": {"job": "sums"}}] if objects(stage, "Job") else []
     if built_in:
         checks.append({"replicas-over-clusters": {"pods": "app=db", "atMost": len(_members(stage))}})
+    checks.append({"one-holder-per-lease": {"excusePauses": True}})  # Kubernetes' own leaders write after a pause
     by_kind = {"DaemonSet": "daemonset-coverage", "Job": "job-pods-counted-once"}
     return [*checks, *_IN_EVERY_CLUSTER, *(name for kind, name in by_kind.items() if objects(stage, kind))]
 

@@ -110,6 +110,8 @@ class Meta:
     """The scenario's settings that the running cluster was not started with."""
     timers: Mapping[str, float] = field(default_factory=dict)
     """The timers that the user has set, by their names in `cluster.config.timers`. `timing` has their values too."""
+    feature_gates: Mapping[str, bool] = field(default_factory=dict, kw_only=True)
+    """The feature gates that the user has set."""
     added: tuple[str, ...] = ()
     """The kinds of the hosts that the user has added."""
     unrepeatable: tuple[str, ...] = ()

@@ -507,7 +507,7 @@ def _time_to_recover(stage: Stage) -> float:
 # ── checks ──
 
 _ALWAYS = """one-incarnation addresses-distinct own-status created-once bound-once no-overcommit status-apart
-one-holder-per-lease steady-state ready-again garbage-collected scheduled-if-it-fits""".split()
+steady-state ready-again garbage-collected scheduled-if-it-fits""".split()
 _LOSE_NODES = {"poweroff", "runtime", "isolate", "partition"}
 _END_PODS = {"delete", "drain", "evict", "scale", "patch"}
 _BY_KIND = {
@@ -523,6 +523,7 @@ _OF_VOLUMES = ("one-writer-per-volume", "claims-keep-volumes", "volumes-settle")
 
 def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
     checks: list[str | Entry] = [*_ALWAYS, *(name for name, kinds in _BY_KIND.items() if objects(stage, *kinds))]
+    checks.append({"one-holder-per-lease": {"excusePauses": True}})  # Kubernetes' own leaders write after a pause
     # A check that has nothing to look at is unknown. The drawn application ends pods by itself, and the user's may not.
     built_in, actions = stage.has("builtIn"), set(map(action_of, walk(entries)))
     pods_end = built_in or bool(actions & _END_PODS)

@@ -349,7 +349,7 @@ def proc_config(spec: ClusterSpec) -> ProcConfig:
         private_network=spec.addresses.private,
         member_ranges=spec.member_ranges,
         pack=spec.pack,
-        batch=bool(spec.pack) and spec.profile == "kubernetes",
+        batch=bool(spec.pack) and spec.timing.has_long_leases,
     )
 
 

@@ -248,6 +248,7 @@ class ClusterShape:
     add: Mapping[str, AddedHosts] = field(default_factory=dict)
     """The hosts that run functions of the user's, by their kind. Their files are named from the scenario's folder."""
     master_nodes: bool = False
+    feature_gates: Mapping[str, bool] = field(default_factory=dict)
     latency: Distribution | None = None
     """The time of a message between two machines, unless one of the `links` has it. With None it is the usual one."""
     links: tuple[LinkLatency, ...] = ()

@@ -16,6 +16,7 @@ from capstan.scenario import crash_states, fields, limits, semantics, timeline, 
 from capstan.scenario import nemesis as nemesis_section
 from capstan.scenario.actions import FieldSpec
 from capstan.scenario.cluster_options import added, timer_phases
+from capstan.scenario.cluster_options.feature_gates import check_gates
 from capstan.scenario.cluster_options.timers import check_timers
 from capstan.scenario.cluster_options.upstream import camel_case, check_options, check_replace
 from capstan.scenario.model import (
@@ -302,7 +303,7 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
         if "members" in found or "members" not in given:
             reading.problems.add(given[name], text, remedy)
     checks = {"replace": check_replace, "options": check_options, "kubelet": _check_kubelet, "timers": check_timers}
-    for name, check in {**checks, "masterNodes": _check_master_nodes}.items():
+    for name, check in {**checks, "masterNodes": _check_master_nodes, "featureGates": check_gates}.items():
         try:
             check(ClusterShape(**found))
         except UsageError as error:

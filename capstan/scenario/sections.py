@@ -115,6 +115,9 @@ CLUSTER: Mapping[str, FieldSpec] = {
     "kubelet": FieldSpec(
         "mapping", "as `up --kubelet`: reserves, thresholds of evictions, and `shutdownGracePeriod`", {}
     ),
+    "featureGates": FieldSpec(
+        "mapping", "as `up --feature-gates`, such as {NodeControllerLeaseCircuitBreaker: false}", {}
+    ),
     "masterNodes": FieldSpec("flag", "as `up --master-nodes`: the masters are Nodes, as under kubeadm", False),
     "startup": FieldSpec(
         "duration", "in the simulator, time until a container without a readiness or startup probe listens", 0.0
@@ -131,6 +134,7 @@ SHAPE_NAMES = {
     "trackVolumes": "track_volumes",
     "podNetwork": "pod_network",
     "masterNodes": "master_nodes",
+    "featureGates": "feature_gates",
     "skipRoutine": "skip_routine",
     "syncTime": "sync_time",
     "schedulerTies": "scheduler_ties",

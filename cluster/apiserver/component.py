@@ -224,7 +224,7 @@ class Apiserver:
                     await asyncio.sleep(self.config.timing.balancer_check)
 
     async def _has_open_requests(self) -> bool:
-        if self.broadcaster.has_clients() and not self.config.timing.is_lenient:
+        if self.broadcaster.has_clients():
             return True
         return self.pipeline.ready.is_set() and not await self.store_health.check()
 

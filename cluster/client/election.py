@@ -8,8 +8,7 @@
             has not succeeded `leader_renew_deadline` seconds later. Together they are shorter than `leader_lease`, so
             it has stopped before another candidate starts.
     Rule 3: every write of the Lease is conditional on the resourceVersion that was read.
-    Rule 4: the client given to `lead` sends a write only while rule 2 allows it. After a pause, a process could
-            otherwise write before its event loop cancels the work.
+    Rule 4: the client given to `lead` sends a write only while the candidate takes itself for the leader.
     Rule 5: a leader under load, or on a machine that is too busy, stretches both times by one factor, and writes the
             longer duration into the Lease. It relies on a longer one once that write has succeeded, and on a shorter
             one as soon as it is sent. Times that the user has set are never stretched.
@@ -19,9 +18,9 @@
     Rule 7: with `leader_renew`, renewals that succeed come at the ticks of that longer period, and last nearly as long
             as the Lease. A standby then reads rarely and from its apiserver's cache, but from the store just after the
             Lease has run out. Its takeover so comes as soon as otherwise, and as long after the leader has stopped.
-    Rule 8: unless the profile is lenient, a leader counts its deadline as client-go does: from when it begins a
-            renewal, however late that is. Nor does it stop sooner for another holder. After a pause it so works beside
-            its successor for a whole deadline, against rules 2 and 4.
+    Rule 8: a leader counts its deadline as client-go does: from when it begins a renewal, however late that is. Nor
+            does it stop sooner for another holder. After a pause it so works beside its successor for a whole
+            deadline, against rule 2.
 
 As in Kubernetes, a clock that is slower than another by more than the ratio of the two times breaks rule 2.
 """
@@ -235,12 +234,11 @@ class Elector:
             leads_for = timing.leader_lease - timing.leader_retry / 2
         return Candidate(identity, timing.leader_lease, leads_for)
 
+    def _may_write(self) -> bool:
+        return self.candidate.leading_since is not None
+
     def _fence(self) -> str:
-        if not self._timing.is_lenient and self.candidate.leading_since is not None:
-            return ""
-        self.candidate.count_as_renewed(self._renewals.skipped_until())
-        # The loop's time may be that of the start of its turn, before a pause.
-        if self._host.clock.monotonic() < self.candidate.leading_until() or self._host.is_disabled("standby"):
+        if self._may_write() or self._host.is_disabled("standby"):
             return ""
         return f"{self._host.name} is not the leader of {self._name}: the write was not sent"
 
@@ -359,20 +357,18 @@ class Elector:
             await asyncio.gather(renewal, task, return_exceptions=True)
 
     async def _renew(self) -> None:
-        """Returns when leadership is lost: the renew deadline is over, or another candidate holds the Lease."""
+        """Returns when leadership is lost, which is when the renew deadline is over."""
         loop, candidate = asyncio.get_running_loop(), self.candidate
         period = self._timing.leader_retry
         due, is_renewed = loop.time() + period, True
         while loop.time() < candidate.leading_until():
-            if candidate.has_rival and self._timing.is_lenient:
-                return
             if self._renewals.is_skipping():
                 await self._renewals.sleep(period)
                 candidate.count_as_renewed(self._renewals.skipped_until())
                 continue
-            if is_renewed and not self._timing.is_lenient:  # rule 8
+            if is_renewed:  # rule 8
                 await asyncio.sleep(due - loop.time())
-                candidate.count_as_renewed(loop.time() - period)
+                candidate.count_as_renewed(loop.time() - max(period, self._timing.leader_renew))
             try:
                 async with asyncio.timeout_at(candidate.leading_until()):
                     await asyncio.sleep(due - loop.time())

@@ -2,8 +2,10 @@
 
 from collections.abc import Callable
 
-from cluster.config.spec import PROFILES
+from cluster.config.spec import Timing
 
+_LONGEST_LEASE = Timing().leader_lease
+"""No Lease is stretched beyond Kubernetes' own."""
 SLICE = 0.005
 """Seconds of work after which other tasks get their turn."""
 FEW_PODS, PODS_PER_LEASE = 300, 100
@@ -53,7 +55,7 @@ def lease_stretch(pods: int, lease: float) -> float:
     queue at the apiserver in which a renewal waits."""
     if pods <= FEW_PODS:
         return 1.0
-    return max(1.0, min(pods / PODS_PER_LEASE, PROFILES["kubernetes"].leader_lease / lease))
+    return max(1.0, min(pods / PODS_PER_LEASE, _LONGEST_LEASE / lease))
 
 
 class Patience:
@@ -75,6 +77,6 @@ class Patience:
     def stretch(self, pods: int, nodes: int = 0, *, is_starved: bool = False) -> float:
         for_starvation = min(MOST_FOR_STARVATION, MARGIN * self._longest_wait / self._deadline)
         allowed = max(pods / PODS_FOR_PATIENCE, nodes / NODES_FOR_PATIENCE, for_starvation)
-        most = min(allowed, PROFILES["kubernetes"].leader_lease / self._lease)
+        most = min(allowed, _LONGEST_LEASE / self._lease)
         least = max(lease_stretch(pods, self._lease), STARVED_LEASE / self._lease if is_starved else 1.0)
         return max(least, min(most, MARGIN * self._longest / self._deadline))

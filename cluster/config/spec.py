@@ -9,6 +9,7 @@ from functools import cache
 from typing import Any, Literal
 
 from cluster.base.errors import UsageError
+from cluster.config import feature_gates
 from cluster.config.added_hosts import HOSTS, STORE, AddedHosts
 from cluster.config.address_plan import LOOPBACK, POD_NETWORKS, PRIVATE, AddressPlan
 from cluster.config.cluster_names import check_member_name
@@ -216,17 +217,24 @@ class Timing:
     kubelet_burst: float = 100.0
     """A client sends so many requests a second, or OFF, and so many at once (client/rate_limits.py)."""
 
-    is_lenient: bool = True
-    """Whether the components forgive what Kubernetes' own do not (docs/reference/differences.md)."""
     is_lease_set: bool = False
     """Whether the user has set a timer of leader election (timers.py). Nothing lengthens or replaces the three then."""
     crash_backoff_reset: float = 600.0
     """A container that has run for so long begins its back-off anew, whatever `crash_backoff_max` is."""
+    store_sync_tolerance: float = 0.0
+    """The default of the store's option `sync_tolerance`. etcd's Raft stands still from the beginning of each sync."""
+    kubelet_restart_grace: float = 10.0
+    """To a restarted kubelet, a container that began at most so long before it is as new as one of its own."""
 
     @property
     def is_aligned(self) -> bool:
         """Whether heartbeats come at the ticks of the leaders' renewals (cluster/base/ticks.py)."""
         return self.leader_renew > 0
+
+    @property
+    def has_long_leases(self) -> bool:
+        """Whether a leader's Lease is as long as Kubernetes' own, so that it outlasts a delay of seconds."""
+        return self.leader_lease >= Timing().leader_lease
 
     def scaled(self, factor: float) -> Timing:
         """All intervals divided by `factor`, but not below what the machine's own speed allows, and all rates
@@ -234,6 +242,7 @@ class Timing:
         floor = {
             "raft_heartbeat": 0.05,
             "raft_election": 0.2,
+            "store_sync_tolerance": 1.0,
             "store_proposal_timeout": 2.0,
             "store_write_timeout": 3.0,
             "store_health_timeout": 0.5,
@@ -258,7 +267,7 @@ class Timing:
     def for_workers(self, workers: int) -> Timing:
         """Returns the timing for a cluster of this size, which reacts to faults as soon and sends less when idle.
         Kubernetes' own intervals cost little, and stay as they are. So do those of a large cluster."""
-        if self.is_lease_set or self.leader_lease >= Timing().leader_lease or workers > _SMALL_CLUSTER:
+        if self.is_lease_set or self.has_long_leases or workers > _SMALL_CLUSTER:
             return self
         return dataclasses.replace(
             self,
@@ -294,7 +303,6 @@ _KUBERNETES = Timing(
     volumes_in_use_update=10.0,
     scheduler_idle_backoff=0.1,
     store_retransmit=0.204,
-    is_lenient=False,
 )
 PROFILES: Mapping[str, Timing] = {"kubernetes": _KUBERNETES, "fast": Timing().scaled(_FAST)}
 MAX_MEMBERS, _MAX_WORKERS = 10, 5000
@@ -542,6 +550,8 @@ class ClusterSpec:
     """Fields of a KubeletConfiguration for all nodes."""
     store_alone: bool = False
     """Whether the masters run nothing of Capstan's but the members of the store."""
+    feature_gates: Mapping[str, bool] = field(default_factory=dict)
+    """The gates of feature_gates.py that the user has set."""
 
     def __post_init__(self) -> None:
         checks = (
@@ -577,6 +587,7 @@ class ClusterSpec:
         for holds, name, right in checks:
             if not holds:
                 raise UsageError(f"{name}={getattr(self, name)!r} is not possible", place="cluster", remedy=right)
+        feature_gates.read(self.feature_gates.items())
         self._check_nodes()
         for part in labs_in(self.replace):
             self._check_lab(part)
@@ -631,7 +642,7 @@ class ClusterSpec:
 
         Packed workers keep the computer so busy that each sync would count as a stall."""
         is_replaced = any(name.partition("-")[0] == "store" for name in self.replace)
-        is_like_etcd = self.engine == "raft" and not (self.timing.is_lenient or self.pack or is_replaced)
+        is_like_etcd = self.engine == "raft" and not (self.pack or is_replaced)
         return self.engine == "etcd" or is_like_etcd
 
     @property
@@ -672,16 +683,24 @@ _LATER_TIMES = (
     *("store_proposal_timeout", "store_write_timeout", "store_read_timeout", "store_health_timeout"),
     *("store_watch_retry", "store_reconnect_start", "store_reconnect_max"),
     *("balancer_check", "endpoint_reconcile", "kubelet_dial_timeout"),
-    *("runtime_grace", "runtime_request_timeout", "pleg_threshold", "control_plane_probe", "is_lenient"),
+    *("runtime_grace", "runtime_request_timeout", "pleg_threshold", "control_plane_probe"),
     *("control_plane_restart", "store_dial_timeout", "apiserver_start_timeout", "crash_backoff_reset"),
     *("manager_qps", "manager_burst", "scheduler_qps", "scheduler_burst", "kubelet_qps", "kubelet_burst"),
+    *("store_sync_tolerance", "kubelet_restart_grace"),
 )
 """Older clusters have not stored these. With the defaults, a fast one would lose nodes while it waits for its store."""
 
 
+def _without_leniency(data: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Earlier releases stored among the times whether the components were kinder than Kubernetes' own."""
+    if not isinstance(data, Mapping) or not isinstance(data.get("timing"), Mapping):
+        return data  # `parse` says what is wrong with it
+    return {**data, "timing": {name: value for name, value in data["timing"].items() if name != "is_lenient"}}
+
+
 def stored_spec(data: Mapping[str, Any], place: str) -> ClusterSpec:
     """Parses the options of a stored cluster. It keeps its own times, and gets the later ones from its profile."""
-    spec = parse(ClusterSpec, data, place)
+    spec = parse(ClusterSpec, _without_leniency(data), place)
     profile = PROFILES.get(spec.profile, spec.timing)
     later = {name: getattr(profile, name) for name in _LATER_TIMES if name not in data.get("timing", {})}
     return dataclasses.replace(spec, timing=dataclasses.replace(spec.timing, **later))

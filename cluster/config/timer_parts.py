@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from cluster.base.errors import UsageError
 from cluster.config.spec import ONE_HISTORY, ClusterSpec
-from cluster.config.timers import GRACE, GROUPS
+from cluster.config.timers import GRACE, GROUPS, SYNC_TOLERANCE
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +50,9 @@ PARTS: Mapping[str, Part] = {
         "on pods that run programs",
         "give --world sim",
     ),
+    "tolerant-store": Part(
+        (SYNC_TOLERANCE,), "with packed workers, or beside the store's option blockingSync", "do without those"
+    ),
     "endpoint-reconciler": Part(
         ("endpoint-reconcile-period",), "with a store that grants no leases", "use the engine raft"
     ),
@@ -63,6 +66,7 @@ def missing_parts(spec: ClusterSpec) -> set[str]:
         "static-pods": not spec.master_nodes,
         "managed-masters": spec.master_nodes,
         "simulated-runtime": spec.runtime != "simulated",
+        "tolerant-store": spec.pack > 0 or "blocking_sync" in spec.store_options,
         "endpoint-reconciler": has_own_store or spec.engine not in ONE_HISTORY,
     }
     return {part for part, is_missing in missing.items() if is_missing} | set(spec.without)

@@ -7,13 +7,31 @@ from typing import Any
 from cluster.base.errors import UsageError
 from cluster.config import timers
 from cluster.config.spec import OFF, PROFILES, REPAIRED_RAFTOS, UPSTREAM, Timing
-from cluster.config.timers import DEADLINE, ELECTION, GROUPS, HEARTBEAT, LEASE, RETRANSMIT, RETRY, TIMERS, Timers
+from cluster.config.timers import (
+    DEADLINE,
+    ELECTION,
+    GROUPS,
+    HEARTBEAT,
+    LEASE,
+    RETRANSMIT,
+    RETRY,
+    SYNC_TOLERANCE,
+    TIMERS,
+    Timers,
+)
 
 SHORTEST_LEASE = 2
 """The shortest Lease of Kubernetes' programs lasts this many seconds. A Lease counts whole seconds, and a program that
 misses a renewal ends, so one second is too little."""
-STORE_OPTIONS = {HEARTBEAT: "heartbeat", ELECTION: "election", RETRANSMIT: "retransmit", "watch-keepalive": "keepalive"}
+STORE_OPTIONS = {
+    HEARTBEAT: "heartbeat",
+    ELECTION: "election",
+    RETRANSMIT: "retransmit",
+    SYNC_TOLERANCE: "sync_tolerance",
+    "watch-keepalive": "keepalive",
+}
 """Maps the timers that the store's members read to their options of the same meaning."""
+_OF_OUR_RAFT = (RETRANSMIT, SYNC_TOLERANCE)
 _POD_BACKOFFS = ("pod-initial-backoff-seconds", "pod-max-backoff-seconds")
 _NOT_PASSED = {
     "scheduler": GROUPS["The scheduler"].keys() - set(_POD_BACKOFFS),
@@ -58,9 +76,9 @@ def _check_store(given: Timers, engine: str, replaced: Mapping[str, str], *, is_
         if engine == REPAIRED_RAFTOS and name in (HEARTBEAT, ELECTION):
             remedy = f"set the store's option {STORE_OPTIONS[name]} instead (`--store-option`, or `cluster.options`)"
             raise UsageError(f"engine {engine} has no timer {name}", remedy=remedy)
-        if engine != "raft" and (engine != "etcd" or name == RETRANSMIT):
+        if engine != "raft" and (engine != "etcd" or name in _OF_OUR_RAFT):
             raise UsageError(f"engine {engine} has no timer {name}", remedy="leave it out, or use the engine raft")
-        if name == RETRANSMIT and any(each.partition("-")[0] == "store" for each in replaced):
+        if name in _OF_OUR_RAFT and any(each.partition("-")[0] == "store" for each in replaced):
             raise UsageError(f"a store of your own has no timer {name}", remedy="leave it out")
 
 

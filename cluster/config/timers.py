@@ -31,6 +31,7 @@ JITTER_FACTOR = 1.2
 
 LEASE, DEADLINE, RETRY = "leader-elect-lease-duration", "leader-elect-renew-deadline", "leader-elect-retry-period"
 HEARTBEAT, ELECTION, RETRANSMIT = "heartbeat-interval", "election-timeout", "tcp-retransmit-timeout"
+SYNC_TOLERANCE = "store-sync-tolerance"
 GRACE, RENEWAL, TOLERATION = "node-monitor-grace-period", "node-lease-renew-interval", "default-toleration-seconds"
 _NODE_LEASE, _FIRST_RESTART = "node-lease-duration-seconds", "initial-container-restart-period"
 _LONGEST_RESTART, _EVICTION_RATE = "max-container-restart-period", "node-eviction-rate"
@@ -108,6 +109,9 @@ _STORE = {
     RETRANSMIT: Timer(
         "store_retransmit", "TCP's first wait after a cut between members. With 0 they rejoin at once.", least=0
     ),
+    SYNC_TOLERANCE: Timer(
+        "store_sync_tolerance", "A member's Raft stands still once a sync has taken this long.", least=0
+    ),
 }
 _PODS = {
     _FIRST_RESTART: Timer("crash_backoff_start", "The first back-off of a container that keeps crashing."),
@@ -116,6 +120,9 @@ _PODS = {
     ),
     "container-restart-reset-period": Timer(
         "crash_backoff_reset", "After a container has run for this long, its back-off begins anew."
+    ),
+    "kubelet-restart-grace-period": Timer(
+        "kubelet_restart_grace", "A restarted kubelet takes a container for new that is at most this old.", least=0
     ),
     "runtime-grace-period": Timer("runtime_grace", "A node is not ready after this long without its runtime."),
     "runtime-request-timeout": Timer(

@@ -8,6 +8,7 @@ from random import Random
 from typing import Any
 
 from cluster.api import meta
+from cluster.config.feature_gates import FeatureGates
 from cluster.config.spec import Timing
 from cluster.controllers import indexes
 from cluster.controllers.plan import Object, Plan
@@ -41,6 +42,7 @@ class Context:
     of the leader before."""
     is_disabled: Callable[[str], bool] = frozenset[str]().__contains__
     """Returns whether a control run has switched off the mechanism of this name."""
+    feature_gates: FeatureGates = field(default_factory=dict)
 
 
 KeyFunc = Callable[[View, str, Object | None, Object | None], Iterable[str]]
@@ -77,8 +79,6 @@ class Controller:
     """A key stands for a whole set, which is read each time: the changes of a large one are taken in groups."""
     timers: Callable[[str, Context], Iterable[Timer]] | None = None
     """Returns the timers of a key that run after it was reconciled, for the map."""
-    lenient_keys: KeyFunc | None = None
-    """Takes the place of `keys` in a lenient profile, where Kubernetes' own controller would wake up too late."""
     client: str = ""
     """The name of another controller whose limit on requests it shares, where the two are one in Kubernetes."""
     qps_factor: int = 1

@@ -28,6 +28,7 @@ from cluster.client.metadata_informer import MetadataInformer
 from cluster.client.queue import WorkQueue
 from cluster.client.rate_limits import EventThrottle, bucket_for
 from cluster.client.workload import TimeSlice, rest_after
+from cluster.config.feature_gates import FeatureGates
 from cluster.config.spec import Timing
 from cluster.controllers import (
     disruption,
@@ -120,6 +121,7 @@ class Config:
     """Whether the cluster is a federation's hub, whose workloads are only templates for its members."""
     warm_standby: bool = True
     """Whether it fills its caches before it leads. That makes a takeover quicker, and costs memory and CPU."""
+    feature_gates: dict[str, bool] = field(default_factory=dict)
 
 
 async def run(host: Host, config: Config) -> None:
@@ -142,7 +144,7 @@ async def serve(
     client.limit = bucket_for(timing.manager_qps, timing.manager_burst)
     informers = InformerSet(client, timing)
     controllers = (*chosen, *pki_controllers(config.identity))
-    runners = [Runner(host, timing, client, informers, controller) for controller in controllers]
+    runners = [Runner(host, timing, client, informers, controller, config.feature_gates) for controller in controllers]
     for informer in informers:
         informer.skip_unreadable = informer.kind in DISPENSABLE_KINDS
     if any(controller.all_kinds for controller in controllers):
@@ -204,7 +206,13 @@ class Runner:
     controller: Controller
 
     def __init__(
-        self, host: Host, timing: Timing, client: Client, informers: InformerSet, controller: Controller
+        self,
+        host: Host,
+        timing: Timing,
+        client: Client,
+        informers: InformerSet,
+        controller: Controller,
+        feature_gates: FeatureGates | None = None,
     ) -> None:
         qps, burst = controller.qps_factor * timing.manager_qps, controller.burst_factor * timing.manager_burst
         own = client.named(controller.client or controller.name, bucket_for(qps, burst))
@@ -212,6 +220,7 @@ class Runner:
         throttled = recorder if own.limit is None else EventThrottle(own.limit, recorder.event)
         executor = PlanExecutor(own, informers.cache, throttled)
         self._set_up(host, timing, controller, informers.cache, executor)
+        self._feature_gates = feature_gates or {}
         executor.on_write = self._decisions.wrote
         for kind in controller.kinds:
             informers.add(kind).on_change(partial(self._changed, kind))
@@ -220,6 +229,7 @@ class Runner:
         self.controller = controller
         self._host = host
         self._timing = timing
+        self._feature_gates: FeatureGates = {}
         self._cache = cache
         self._executor = executor
         self._decisions = DecisionLog(host, controller.name)
@@ -254,8 +264,7 @@ class Runner:
         self._enqueue(kind, old, new)
 
     def _enqueue(self, kind: str, old: Object | None, new: Object | None) -> None:
-        lenient_keys = self.controller.lenient_keys if self._timing.is_lenient else None
-        for key in (lenient_keys or self.controller.keys)(self._cache, kind, old, new):
+        for key in self.controller.keys(self._cache, kind, old, new):
             self._queue.add(key)
             self._wake.set()
 
@@ -415,6 +424,7 @@ class Runner:
             memory=self._memory,
             takeover_revision=self._takeover_revision,
             is_disabled=self._host.is_disabled,
+            feature_gates=self._feature_gates,
         )
 
     def _failed(self, key: str, failure: Failure, error: StatusError | None) -> None:

@@ -111,7 +111,7 @@ async def serve(host: Host, config: Config, new_session: Callable[..., LeaderSes
         pods, nodes = (partial(informers.cache.count, kind) for kind in ("Pod", "Node"))
         elector = Elector(client, host, LEASE, config.timing, pods, nodes)
         client.rpc.serve(TERMINATE, lambda request: elector.resign())
-        run = partial(elector.run_or_exit, releases=not config.timing.is_lenient) if exits else elector.run
+        run = partial(elector.run_or_exit, releases=True) if exits else elector.run
         group.create_task(run(scheduler.work))
 
 

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from cluster.config.addresses import ETCD_CLIENT_PORT, ETCD_PEER_PORT
+from cluster.config.feature_gates import as_flag
 from cluster.config.spec import OFF, Timing
 from cluster.config.timer_support import SHORTEST_LEASE
 from cluster.journal.text import ERROR, INFO, WARNING
@@ -51,6 +52,7 @@ class Config:
     apiservers: tuple[str, ...] = ()
     members: Mapping[str, str] = field(default_factory=dict)
     options: Mapping[str, Any] = field(default_factory=dict)
+    feature_gates: Mapping[str, bool] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,6 +162,8 @@ def manager_command(config: Config, lease_seconds: int) -> Command:
         "secondary-node-eviction-rate": f"{eviction_rate / 10:g}",
         **{flag: _duration(seconds) for flag, seconds in durations.items()},
     }
+    if config.feature_gates:
+        flags["feature-gates"] = as_flag(config.feature_gates)
     return Command(_arguments(flags), {"kubeconfig": _kubeconfig(config)})
 
 

@@ -49,6 +49,7 @@ class Config:
     first_labels: dict[str, str] = field(default_factory=dict)
     """Like the `taints`, and unlike the `labels`, these are given only to a Node that is new."""
     has_static_pods: bool = False
+    feature_gates: dict[str, bool] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         if not self.version:

@@ -5,6 +5,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
+from cluster.config.feature_gates import STATUS_ON_KUBELET_RESTART, is_enabled
 from nodes.kubelet.context import KubeletContext
 from nodes.kubelet.observed_state import Object
 from nodes.kubelet.pod_timers import PodTimers, Ticker, next_tick
@@ -112,25 +113,33 @@ class Prober:
 
     async def _wait_until_due(self, state: ProbeState) -> None:
         clock, spec = self._context.host.clock, state.spec
+        is_first = spec.purpose == "readiness" and state.run == 0
         ticker = self._ticker(spec.purpose)
         if ticker is None:
             await asyncio.sleep(max(state.due - clock.monotonic(), 0.0))
+            if is_first and self._own_probe is None:
+                await self._record_as_new()
             return
         await ticker.tick()
-        if spec.purpose == "readiness" and state.run == 0:
+        if is_first:
             await self._record_as_new()
         while clock.monotonic() < self.target.began + spec.initial_delay:
             await ticker.tick()
 
     async def _record_as_new(self) -> None:
-        """Before its first probe, Kubernetes 1.34 records a container as not ready, which counts as a change.
-
-        To a restarted kubelet every container is new."""
+        """Before its first probe, Kubernetes records a new container as not ready, which counts as a change."""
         self._request_sync()
-        if self._outcomes.get("readiness") and not self._context.config.timing.is_lenient:
+        if self._outcomes.get("readiness") and self._is_taken_for_new():
             self._outcomes["readiness"] = False
             self._changed()
             await asyncio.sleep(_FIRST_PROBE)
+
+    def _is_taken_for_new(self) -> bool:
+        """Returns whether a restarted kubelet drops what its predecessor has reported of the container."""
+        config = self._context.config
+        if is_enabled(config.feature_gates, STATUS_ON_KUBELET_RESTART):
+            return True
+        return self.target.began >= self._context.started_at - config.timing.kubelet_restart_grace
 
     async def _series(self, purpose: Purpose) -> None:
         clock = self._context.host.clock

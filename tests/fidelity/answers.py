@@ -8,7 +8,7 @@ from pathlib import Path
 
 from capstan.survival.application.yaml_files import to_yaml
 
-_LAUNCHER = Path(__file__).parents[2] / "launch.py"
+_LAUNCHER = Path(__file__).with_name("gates.py")
 
 
 def answer_for(objects, command, *options):

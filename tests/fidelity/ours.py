@@ -6,6 +6,7 @@ import os
 import tempfile
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import chdir
+from dataclasses import replace
 from functools import partial
 from itertools import chain, repeat
 from pathlib import Path
@@ -34,6 +35,7 @@ from nodes.runtime.simulated.stages import ContainerRun, ImageBehaviour
 from tests.capstan.survival.applications import application
 from tests.fidelity.applications import CRASH_AFTER, WITHOUT_NODES, WORKERS, ZONES
 from tests.fidelity.cells import Measured
+from tests.fidelity.gates import AS_MEASURED
 from tests.fidelity.images import build_images
 from tests.fidelity.orders import stories
 
@@ -123,7 +125,8 @@ def _kept_of(run):
 
 
 def _read(text, name, folder):
-    return reader.read(text, name, folder, CHECKS)
+    scenario = reader.read(text, name, folder, CHECKS)
+    return replace(scenario, shape=replace(scenario.shape, feature_gates=AS_MEASURED))
 
 
 _CLUSTER = {"zones": len(ZONES), "nodes": len(WORKERS)}

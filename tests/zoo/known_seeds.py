@@ -69,7 +69,7 @@ KNOWN_SEEDS: Mapping[str, int] = {
     "pre-vote-skipped": 0,
     "pods-of-the-silent-stay-ready": 0,
     "no-renew-deadline": 0,
-    "woken-not-fenced": 2,
+    "woken-leads-on": 0,
     "missed-deletions": 1,
     "goes-back-in-time": 1,
     "assumes-nothing": 0,

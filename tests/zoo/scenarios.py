@@ -93,7 +93,7 @@ _ALL = (
         "The leading controller manager is paused for about the duration of its lease.",
         CONTROL,
         (owners.refused_sets, faults.leaders_pause),
-        (ManualCheckRequest("one-holder-per-lease"),),
+        (ManualCheckRequest("one-holder-per-lease", {"excusePauses": True}),),
         seconds=8.0,
     ),
     Scenario(

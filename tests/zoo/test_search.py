@@ -48,7 +48,7 @@ more seeds were asked for. The runs without a bug show that these checks do not 
         "endpoints-of-the-unready",
         "endpoints-of-the-ended",
         "toleration-seconds-ignored",
-        "woken-not-fenced",
+        "woken-leads-on",
         "goes-back-in-time",
         "finalizer-goes-first",
         "forbid-forgotten",

@@ -18,10 +18,11 @@ from capstan.checkers.kubernetes.node_taints import (
     taint_periods,
     tolerated_seconds,
 )
-from capstan.checkers.object_checks import Object, ViolationCollector, describe_object, observer_events
+from capstan.checkers.object_checks import Object, ViolationCollector, describe_object, journal_events, observer_events
 from capstan.checkers.options import Option, Options
 from capstan.history.run import Run
 from cluster.api import meta, views
+from cluster.journal.decisions.values import DECISION, subject_of
 
 NAME = "evicted-by-the-rules"
 _WITHIN = 10.0
@@ -66,6 +67,7 @@ def check_evictions(run: Run, options: Options) -> Finding:
         outages = []
     violations = ViolationCollector(NAME, looked_at=losses)
     within = options.values.get("within", _WITHIN)
+    given_up = _given_up(run)
     for stay in _stays(run):
         node = views.pod_node(stay.pod)
         own = periods.get(node, [])
@@ -74,7 +76,7 @@ def check_evictions(run: Run, options: Options) -> Finding:
             flaws.append(_evicted_in_outage(stay, stay.evicted_at, own, outages, timers))
             flaws.append(_evicted_early(run, stay, stay.evicted_at, own, timers))
         overdue = _overdue_timer(stay, own, timers, within)
-        if overdue is not None:
+        if overdue is not None and subject_of("Pod", stay.pod) not in given_up:
             flaws.append(
                 f"stayed on {node} for {overdue.counted:.1f} s under a taint that it tolerates for "
                 f"{overdue.tolerated:g} s"
@@ -84,6 +86,12 @@ def check_evictions(run: Run, options: Options) -> Finding:
         for flaw in filter(None, flaws):
             violations.add_violation(f"{describe_object(stay.pod)} {flaw}", stay.pod, hosts=[node])
     return violations.finding("evictions and nodes that became not Ready")
+
+
+def _given_up(run: Run) -> set[str]:
+    """Returns the pods whose eviction has failed so often that Kubernetes' manager tries no more."""
+    decisions = (decision for _, _, decision, _ in journal_events(run, DECISION))
+    return {decision["subject"] for decision in decisions if decision["rule"] == "taint-eviction-given-up"}
 
 
 def _without_unreachable(period: TaintPeriod) -> TaintPeriod:

@@ -3,8 +3,11 @@
 from collections.abc import Mapping
 
 from capstan.checkers.checker import Check, Finding, Needs, of_other_rules, predates_leader_timers
+from capstan.checkers.failover.lost_hosts import timing_of
+from capstan.checkers.fault_windows import Window
 from capstan.checkers.object_checks import ViolationCollector, journal_events, observer_events
 from capstan.checkers.options import Option, Options
+from capstan.history.absences import absences_by_host
 from capstan.history.run import Run
 from cluster.api.coordination.holder import holder_of
 from cluster.api.meta import key_of, name_of, revision_of
@@ -17,11 +20,15 @@ LEADERLESS_KINDS = ("Lease", "Event")
 
 def check_lease_holders(run: Run, options: Options) -> Finding:
     """Kubernetes, client-go's leader election: one instance acts at a time. A request that a leader sent in time may be
-    carried out a little later, for which there is `slack`."""
+    carried out a little later, for which there is `slack`.
+
+    client-go does not keep that promise for a leader that was paused, which works on until its next renewal has failed.
+    `excusePauses` is for runs that look for other faults than this known one."""
     if predates_leader_timers(run):
         return of_other_rules("one-holder-per-lease")
     violations = ViolationCollector("one-holder-per-lease")
     holders = _lease_holders(run)
+    woken = _times_after_pauses(run, options["slack"]) if options["excusePauses"] else {}
     for now, server, data, _ in journal_events(run, "write"):
         host = str((data.get("message") or ("",))[0])
         lease = LEASES.get(host.rpartition("-")[0])
@@ -31,6 +38,8 @@ def check_lease_holders(run: Run, options: Options) -> Finding:
         since, holder = _holder_at(holders.get(lease, []), now)
         if holder in ("", host) or now - since <= options["slack"]:
             continue
+        if any(woke <= now <= until for woke, until in woken.get(host, ())):
+            continue
         violations.add_violation(
             f"{host} wrote as the leader at {now:.3f} s ({data['verb']} of {data['kind']} {data['key']} at {server}), "
             f"but {holder} has held the Lease {lease} since {since:.3f} s",
@@ -38,6 +47,16 @@ def check_lease_holders(run: Run, options: Options) -> Finding:
         )
     _check_identities(run, violations)
     return violations.finding("writes by leader-elected components")
+
+
+def _times_after_pauses(run: Run, slack: float) -> dict[str, list[Window]]:
+    """Returns for each host the times from the end of a pause until its deadline, which is shorter than a Lease."""
+    seconds = timing_of(run).leader_lease + slack
+    found: dict[str, list[Window]] = {}
+    for host, absences in absences_by_host(run.records).items():
+        ends = (each.until for each in absences if each.kind == "stopped")
+        found[host] = [(woke, woke + seconds) for woke in ends if woke is not None]
+    return found
 
 
 def _check_identities(run: Run, violations: ViolationCollector) -> None:
@@ -99,7 +118,10 @@ CHECKS: Mapping[str, Check] = {
         "Only the holder of the Lease acts as controller manager or scheduler, and a restarted one is a new holder.",
         check_lease_holders,
         ("records", "events"),
-        {"slack": Option("duration", "time that a request may take from the old leader to the apiserver", 0.3)},
+        {
+            "slack": Option("duration", "time that a request may take from the old leader to the apiserver", 0.3),
+            "excusePauses": Option("flag", "let a leader that wakes from a pause write until its deadline", False),
+        },
         needs=Needs(kinds=("Lease",), after="takeover"),
     ),
 }

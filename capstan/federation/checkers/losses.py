@@ -3,6 +3,7 @@
 from collections.abc import Collection
 from itertools import product
 
+from capstan.checkers.failover import lost_hosts
 from capstan.checkers.fault_windows import fault_end
 from capstan.checkers.reach import Reach
 from capstan.federation.checkers.state import State, disagreements
@@ -23,7 +24,7 @@ def settings_of(run: Run) -> FederationSettings:
 
 
 def timing_of(run: Run, cluster: str) -> Timing:
-    return Timing(**run.meta.timing).federated(len(_hosts(run, cluster, "apiserver")))
+    return lost_hosts.timing_of(run).federated(len(_hosts(run, cluster, "apiserver")))
 
 
 def _hosts(run: Run, cluster: str, component: str) -> list[str]:

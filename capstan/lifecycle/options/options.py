@@ -13,7 +13,7 @@ from click.core import ParameterSource
 from capstan.connection.cluster_folder import load_spec
 from capstan.lifecycle.addons import upstream_servers
 from capstan.lifecycle.certificates import DAYS
-from capstan.lifecycle.options import added, kubelet_options, scheduler_config, timer_options
+from capstan.lifecycle.options import added, feature_gates, kubelet_options, scheduler_config, timer_options
 from capstan.lifecycle.options.etcd import FLAGS, etcd_of, flags_of
 from capstan.lifecycle.options.packs import with_packs
 from capstan.lifecycle.options.replacements import DISPENSABLE, NONE, check_replacements, parse_replace
@@ -47,6 +47,7 @@ SIMULATED = (
     "only",
     "master_nodes",
     "kubelet",
+    "feature_gates",
 )
 _OF_STANDING = ("world", "seed", "subnet", "cert_days", "log_level", "wait")
 """A simulated cluster that stays up takes these too."""
@@ -193,6 +194,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
         added=flags.get("add", {}),
         master_nodes=flags.get("master_nodes", False),
         kubelet=flags.get("kubelet", {}),
+        feature_gates=flags.get("feature_gates", {}),
         store_alone=flags.get("only") == STORE,
     )
     if spec.ingress and spec.runtime == "simulated":
@@ -200,6 +202,7 @@ def make_spec(where: Path, **flags: Any) -> ClusterSpec:
     check_runtime(spec)
     added.check_store_alone(spec)
     timer_options.check(spec, flags.get("kept_timers", ()))
+    feature_gates.check(spec)
     check_options(spec)
     check_replacements(spec)
     added.check(spec)
@@ -306,6 +309,13 @@ def store_options(function: Callable[..., Any]) -> Callable[..., Any]:
     callback=lambda context, parameter, value: kubelet_options.read(value),
     help=kubelet_options.HELP,
 )
+@click.option(
+    feature_gates.OPTION,
+    default="",
+    metavar="NAME=BOOL,...",
+    callback=lambda context, parameter, value: feature_gates.read(value),
+    help=feature_gates.HELP,
+)
 @click.option("--zones", default="", help="Zones, comma-separated: the workers are in them in turn.")
 @click.option("--subnet", type=int, default=0, help="Use the addresses 127.SUBNET.x.y.  [default: a free subnet]")
 @click.option(
@@ -362,6 +372,7 @@ _FORMS: Mapping[str, tuple[tuple[type, ...], str]] = {
     "add": ((Mapping, str, list, tuple), 'a dict, such as add={"detector": "detector.py:run"}'),
     "scheduler_config": ((Mapping, str, os.PathLike), "the path of a file, or a KubeSchedulerConfiguration as a dict"),
     "kubelet": ((Mapping, str), 'a dict, such as kubelet={"shutdownGracePeriod": "30s"}'),
+    "feature_gates": ((Mapping, str), 'a dict, such as feature_gates={"NodeControllerLeaseCircuitBreaker": False}'),
     "timers": ((Mapping, str, list, tuple), 'a dict, such as timers={"node-monitor-grace-period": "5s"}'),
 }
 """The types that these keywords take, and the remedy for any other."""

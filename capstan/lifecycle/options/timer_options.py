@@ -134,7 +134,8 @@ def _named(words: Sequence[str]) -> list[str]:
 
 
 def _differences(some: dict[str, Any], others: dict[str, Any]) -> list[str]:
-    return [field for field, value in some.items() if others[field] != value]
+    """A file of an earlier release may have a field that is gone."""
+    return [field for field, value in some.items() if others.get(field, value) != value]
 
 
 def _stored_timing(file: Path) -> dict[str, Any]:

@@ -132,7 +132,10 @@ def check_raftos_options(engine: str, options: Mapping[str, Any], place: str) ->
 
 def missing_store_flags(shape: ClusterShape, spec: ClusterSpec) -> list[str]:
     """Returns the options of `up` that a running cluster would have needed for the shape's flags of the store."""
-    defaults = {**dict.fromkeys(ALL_STORE_FLAGS, True), **TEACHING_FLAGS, "blocking_sync": spec.blocks_for_syncs}
+    # A member that blocks only after its tolerance does neither of the two things that the flag asks for.
+    is_tolerant = spec.engine == "raft" and spec.blocks_for_syncs and spec.timing.store_sync_tolerance > 0
+    blocks = None if is_tolerant else spec.blocks_for_syncs
+    defaults = {**dict.fromkeys(ALL_STORE_FLAGS, True), **TEACHING_FLAGS, "blocking_sync": blocks}
     present = {**defaults, **spec.store_options}
     wanted = {
         name: value for name, value in shape.options.items() if name in ALL_STORE_FLAGS and value != present[name]

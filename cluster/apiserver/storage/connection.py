@@ -56,8 +56,8 @@ class StoreConnection:
 
     def _note_duration(self, began: float) -> None:
         seconds = _now() - began
-        self.is_slow = seconds >= self.timing.store_health_timeout and not self.timing.is_lenient
-        if seconds > self.timing.raft_heartbeat and self.monitor is not None and not self.timing.is_lenient:
+        self.is_slow = seconds >= self.timing.store_health_timeout
+        if seconds > self.timing.raft_heartbeat and self.monitor is not None:
             self.monitor.note_slow_answer()
 
     @property

@@ -153,14 +153,8 @@ def _until_available(state: _SyncState) -> Iterator[float]:
 
     Kubernetes waits for all of that time again, however little of it is left."""
     for pod in chain.from_iterable(state.pods.values()):
-        if not views.pod_ready(pod) or state.available(pod):
-            continue
-        if not state.ctx.timing.is_lenient:
+        if views.pod_ready(pod) and not state.available(pod):
             yield state.min_ready
-        elif since := (meta.condition(pod, "Ready") or {}).get("lastTransitionTime"):
-            yield max(0.0, meta.parse_time(since) + state.min_ready - state.ctx.now)
-        else:
-            yield 1.0
 
 
 def _new_state(view: View, daemonset: Object, owned: list[Object], census: Census, ctx: Context) -> _SyncState:
@@ -483,7 +477,6 @@ CONTROLLER = Controller(
     name="daemonset-controller",
     kinds=("DaemonSet", "Pod", "Node", "ControllerRevision"),
     keys=_keys,
-    lenient_keys=_eligibility_keys,
     reconcile=reconcile,
     memory=Memory,
     observe=_observe,

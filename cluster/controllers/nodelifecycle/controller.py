@@ -7,7 +7,11 @@ decided, so that a failing write delays no other node. NoSchedule taints follow 
 A node is silent when no pass has seen a new renewTime of its Lease, or a new lastHeartbeatTime, for node_monitor_grace
 on this controller's monotonic clock. A new leader has seen nothing, so it gives every node a whole grace period.
 A renewTime is compared only with the node's own earlier ones, so the clocks of machines need not agree. But one that
-has gone back is no heartbeat, unless the profile is lenient.
+has gone back is no heartbeat.
+
+With the gate NodeControllerLeaseCircuitBreaker, a node is marked only if a live read finds the Lease that was last
+counted. So a Lease that still changes keeps its node Ready, whatever its renewTime. A read that finds a newer Lease
+shows that the watch lags, and no node is judged until the watch has delivered that Lease.
 """
 
 import math
@@ -16,6 +20,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from cluster.api import meta, views
+from cluster.config.feature_gates import LEASE_CIRCUIT_BREAKER, is_enabled
 from cluster.config.node_hosts import kubelet_of
 from cluster.config.spec import OFF
 from cluster.controllers.controller import Context, Controller, fields_changed
@@ -78,6 +83,8 @@ class NodeHealthMonitor:
     """The nodes that are to lose their NoExecute taint. One that is in `to_taint` too gets it again afterwards."""
     ignores_earlier: bool = False
     """Whether only a renewTime that is later than all before it counts."""
+    read_ahead: set[str] = field(default_factory=set)
+    """The nodes whose Lease a live read has found to be other than the cache's."""
 
     def record(self, node: str, renewed: str | None, heartbeat: str | None, now: float) -> Heartbeat:
         """Takes the node's timestamps (None: unchanged), and the time if one of them is new."""
@@ -111,7 +118,12 @@ class NodeHealthMonitor:
 def reconcile(view: View, key: str, ctx: Context) -> Plan:
     """Makes the pass if it is due, and then the next write that the node `key` needs."""
     memory: NodeHealthMonitor = ctx.memory
-    memory.ignores_earlier = not ctx.timing.is_lenient
+    memory.ignores_earlier = not is_enabled(ctx.feature_gates, LEASE_CIRCUIT_BREAKER)
+    if ctx.failure is not None and (ctx.failure.verb, ctx.failure.reason) == ("verify", "Conflict"):
+        memory.read_ahead.add(key)
+    if _watch_lags(view, memory):
+        memory.silent.clear()
+        memory.to_taint.clear()
     plan = PlanBuilder()
     # The keys that wait for a pass wake up together, in any order, and the first one makes it.
     if ctx.monotonic >= memory.next_pass - _ROUNDING:
@@ -135,6 +147,9 @@ def _monitor(plan: PlanBuilder, view: View, ctx: Context) -> None:
     _register(plan, {meta.name_of(node): node for node in view.list("Node")}, memory)
     memory.silent.clear()
     memory.to_taint.clear()
+    if _watch_lags(view, memory):
+        return
+    memory.read_ahead.clear()
     for name, node in memory.known.items():
         memory.set_node(node)
         if _grace_left(node, view.get("Lease", LEASE_NAMESPACE, name), memory, ctx) <= _ROUNDING:
@@ -146,6 +161,12 @@ def _monitor(plan: PlanBuilder, view: View, ctx: Context) -> None:
     memory.zones.suspects = tuple(sorted(memory.silent))
     _handle_full_disruption(memory, ctx.monotonic)
     memory.zones.update_rates(ctx.timing.eviction_interval, ctx.monotonic)
+
+
+def _watch_lags(view: View, memory: NodeHealthMonitor) -> bool:
+    """The cache takes in what a live read has found, and so has a Lease that is newer than the watch's last."""
+    leases = (view.get("Lease", LEASE_NAMESPACE, name) for name in memory.read_ahead)
+    return any(lease is not None and meta.revision_of(lease) > view.last_sync_revision("Lease") for lease in leases)
 
 
 def _mark_silent_nodes(plan: PlanBuilder, view: View, ctx: Context) -> None:
@@ -254,8 +275,8 @@ def _update_node(plan: PlanBuilder, node: Object, lease: Object | None, ctx: Con
 
 
 def mark_unknown(plan: PlanBuilder, node: Object, lease: Object | None, ctx: Context) -> None:
-    if ctx.timing.is_lenient:
-        # A live read tells a node without heartbeats from a lagging watch. Kubernetes 1.34 trusts its cache.
+    if is_enabled(ctx.feature_gates, LEASE_CIRCUIT_BREAKER):
+        # A live read tells a node without heartbeats from a lagging watch.
         revision = str(lease["metadata"].get("resourceVersion", "")) if lease is not None else ""
         plan.add(Verify("Lease", LEASE_NAMESPACE, meta.name_of(node), "unchanged", resource_version=revision))
     stamp = meta.timestamp(ctx.now)

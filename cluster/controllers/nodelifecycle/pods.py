@@ -3,7 +3,6 @@
 The pods of a node that calls itself not ready are left to its kubelet, and so stay ready while their probes pass.
 """
 
-import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
@@ -13,11 +12,6 @@ from cluster.controllers.controller import Context, Controller
 from cluster.controllers.plan import DONE, Emit, Object, Patch, Plan
 from cluster.controllers.reasons import decided, seen
 from cluster.controllers.view import View
-
-READY_GRACE_SHARE = 0.5
-"""Share of the node's grace period for which a pod stays ready that the kubelet of an Unknown node has reported as
-ready; then the kubelet must have updated its node too. That holds for a lenient profile. In Kubernetes the pod stays
-ready until the node is lost again."""
 
 
 @dataclass(slots=True)
@@ -46,9 +40,8 @@ def reconcile(view: View, key: str, ctx: Context) -> Plan:
     node = None if pod is None else view.get("Node", "", views.pod_node(pod))
     if pod is None or node is None or not _is_wrongly_ready(pod, node):
         return DONE
-    left = _ready_grace_left(key, views.pod_node(pod), ctx)
-    if left > 0:
-        return DONE if left == math.inf else Plan((), left)
+    if _is_reported_since_loss(key, views.pod_node(pod), ctx.memory):
+        return DONE
     patch = conditions_patch(pod, _not_ready(pod, pod["status"]["conditions"], ctx.now))
     patch = decided(patch, "pod-marked-not-ready", seen(node, "ready"), node=meta.name_of(node))
     return Plan((patch, Emit(pod, "Warning", "NodeNotReady", "Node is not ready")))
@@ -58,16 +51,12 @@ def _is_wrongly_ready(pod: Object, node: Object | None) -> bool:
     return views.pod_ready(pod) and _unknown(node)
 
 
-def _ready_grace_left(pod: str, node: str, ctx: Context) -> float:
-    """Seconds for which the pod stays ready, because its kubelet has reported it since the node became Unknown: either
-    the kubelet is back and about to update the node, or it was connected for a moment only."""
-    memory: ReadinessObservations = ctx.memory
+def _is_reported_since_loss(pod: str, node: str, memory: ReadinessObservations) -> bool:
+    """Returns whether the kubelet has called the pod ready since its node became Unknown.
+
+    Kubernetes marks the pods only at the loss of their node, so such a pod stays ready until the node is lost again."""
     unknown, ready = memory.node_unknown_since.get(node), memory.pod_ready_since.get(pod)
-    if unknown is None or ready is None or ready < unknown:
-        return 0.0
-    if not ctx.timing.is_lenient:
-        return math.inf
-    return ready + READY_GRACE_SHARE * ctx.timing.node_monitor_grace - ctx.monotonic
+    return unknown is not None and ready is not None and ready >= unknown
 
 
 def _not_ready(pod: Object, conditions: Sequence[Object], now: float) -> list[Object]:

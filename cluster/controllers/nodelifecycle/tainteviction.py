@@ -115,7 +115,7 @@ def _evict_when_due(plan: PlanBuilder, timer: _Timer, pod: Object, ctx: Context)
     # Kubernetes' writes have no preconditions, so a conflict is no failure of theirs.
     if ctx.failure is not None and ctx.failure.reason != "Conflict":
         timer.failures += 1
-    if timer.failures >= _ATTEMPTS and not ctx.timing.is_lenient:
+    if timer.failures >= _ATTEMPTS:
         plan.waits.append(waiting(pod, "taint-eviction-given-up", *timer.reason.because, attempts=_ATTEMPTS))
         return
     before, stamp = (pod.get("status") or {}).get("conditions") or [], meta.timestamp(ctx.now)

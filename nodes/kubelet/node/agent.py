@@ -68,7 +68,7 @@ class NodeAgent:
         timing, host = self._context.config.timing, self._context.host
         due = host.clock.monotonic() + timing.node_status_update
         await sleep_between_heartbeats(timing.node_status_update, host.rng, timing.is_aligned)
-        self._stood_still = 0.0 if timing.is_lenient else host.clock.monotonic() - due
+        self._stood_still = host.clock.monotonic() - due
         await self._report()
         self._stood_still = 0.0
 

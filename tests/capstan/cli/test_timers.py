@@ -53,7 +53,7 @@ def edit(where: Path, *files: str, **times: float) -> None:
 
 
 def test_every_interval_but_the_derived_ones_has_one_name() -> None:
-    derived = ["leader_renew", "idle_bookmark", "idle_store_probe", "is_lease_set", "is_lenient"]
+    derived = ["leader_renew", "idle_bookmark", "idle_store_probe", "is_lease_set"]
     assert sorted([*(timer.field for timer in TIMERS.values()), *derived]) == sorted(f.name for f in fields(Timing))
     for name, timer in TIMERS.items():
         assert {timers.name_of(each) for each in (name, timer.field, *timer.aliases)} == {name}

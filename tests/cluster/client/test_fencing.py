@@ -1,6 +1,6 @@
-"""Two leaders never write at the same time, by the store's order of writes, under pauses and partitions.
+"""Two leaders never write at the same time, by the store's order of writes, under partitions.
 
-The exception is a paused leader in a profile that is not lenient."""
+The exception is a paused leader, as in client-go."""
 
 import asyncio
 import dataclasses
@@ -24,9 +24,8 @@ FAST = dataclasses.replace(TIMING, leader_lease=2.0, leader_renew_deadline=1.2, 
 class Busy:
     """Candidates that write continuously while they lead; the store has the order of their writes."""
 
-    def __init__(self, real: Real, timing=FAST) -> None:
+    def __init__(self, real: Real) -> None:
         self.real = real
-        self.timing = timing
         self.count = 0
 
     async def run(self, host: Host) -> None:
@@ -44,7 +43,7 @@ class Busy:
                     await client.create(config_map(f"{host.name}.{self.count}"))
                 await asyncio.sleep(host.rng.uniform(0.0, 0.1))
 
-        await lead(client, host, "job", self.timing, work)
+        await lead(client, host, "job", FAST, work)
 
 
 async def terms(real: Real, judge: str = "judge") -> list[str]:
@@ -66,7 +65,7 @@ def leaders(real: Real) -> list[str]:
 
 @pytest.mark.slow
 @pytest.mark.costly
-@pytest.mark.parametrize("fault", ["pause", "cut", "deaf", "mute"])
+@pytest.mark.parametrize("fault", ["cut", "deaf", "mute"])
 def test_writers_take_turns(fault: str, seed: int) -> None:
     """deaf: the leader's requests arrive and the answers do not; mute: the other way round."""
 
@@ -79,8 +78,6 @@ def test_writers_take_turns(fault: str, seed: int) -> None:
             await asyncio.sleep(1 + random.random())
             first, turns = leaders(real)[-1], len(leaders(real))
             match fault:
-                case "pause":
-                    await world.pause(first)
                 case "cut":
                     await world.fault(Partition(src=(first,)))
                 case "deaf":
@@ -89,7 +86,7 @@ def test_writers_take_turns(fault: str, seed: int) -> None:
                     await world.fault(Partition(src=(first,), both=False))
             await eventually(lambda n=turns: len(leaders(real)) > n, within=20, what="another leader")  # type: ignore[misc]
             await asyncio.sleep(random.random())
-            await (world.resume(first) if fault == "pause" else world.heal())
+            await world.heal()
         await asyncio.sleep(3)
         turns_of = [name for name, _ in itertools.groupby(leaders(real))]
         assert await terms(real) == turns_of
@@ -125,7 +122,7 @@ def test_a_standbys_writes_are_not_sent() -> None:
 
 def test_as_in_client_go_a_woken_leader_writes_beside_its_successor_for_one_deadline():
     async def scenario(real):
-        world, busy = real.world, Busy(real, dataclasses.replace(FAST, is_lenient=False))
+        world, busy = real.world, Busy(real)
         for i in range(2):
             world.add(f"manager-{i}", f"machine-{i}", busy.run)
         await eventually(lambda: bool(leaders(real)), within=5, what="a leader")

@@ -11,6 +11,7 @@ from capstan.history.run import ObjectEvent
 from cluster.api import meta
 from cluster.config.spec import WORKER_CAPACITY
 from tests.fidelity.api import now
+from tests.fidelity.gates import AS_MEASURED
 from tests.fidelity.pressure.drawn import CAPACITY, DISK, MEMORY, VOLUME
 from tests.fidelity.pressure.manifests import SCRATCH, priority_classes
 from tests.fidelity.pressure.run import perform
@@ -44,7 +45,8 @@ def in_the_simulator(case, seed=0, reserve=0):
         return replace(host, spec=configured(host.spec, settings=settings, capacity=capacity, stages=_STAGES))
 
     with mock.patch.object(RunContext, "for_this_run", as_drawn):  # only a scenario can state a kubelet's settings
-        return AsyncCluster.simulate(main, seed=seed, timer_phases="shared", masters=1, workers=1, profile="kubernetes")
+        shape = {"masters": 1, "workers": 1, "profile": "kubernetes", "feature_gates": AS_MEASURED}
+        return AsyncCluster.simulate(main, seed=seed, timer_phases="shared", **shape)
 
 
 class _World:

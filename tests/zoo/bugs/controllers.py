@@ -7,7 +7,7 @@ from typing import Any
 
 from cluster.api import meta
 from cluster.client.cache import Cache
-from cluster.client.election import Candidate, Elector
+from cluster.client.election import Candidate
 from cluster.client.informer import Informer
 from cluster.controllers import garbage, namespace, replicaset
 from cluster.controllers.autoscaling import behavior as autoscaling_behavior
@@ -345,14 +345,19 @@ def no_renew_deadline(patch: Patch) -> None:
 
 
 @planted(
-    "woken-not-fenced",
-    "a leader that was paused checks its lease before it writes",
-    "cluster/client/election.py, rule 4 (Kleppmann: How to do distributed locking)",
+    "woken-leads-on",
+    "a leader that wakes from a pause and finds another holder stops at its deadline",
+    "Kubernetes: client-go leaderelection, renew",
     scenario="leaders",
     check="one-holder-per-lease",
 )
-def woken_not_fenced(patch: Patch) -> None:
-    patch.setattr(Elector, "_fence", lambda elector: "")
+def woken_leads_on(patch: Patch) -> None:
+    right = Candidate.leading_until
+
+    def expires(candidate: Candidate) -> float:
+        return right(candidate) + (1e6 if candidate.has_rival else 0.0)
+
+    patch.setattr(Candidate, "leading_until", expires)
 
 
 # ── caches ─────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -45,6 +45,10 @@ class StudentElector(Elector):
         self._seam.ask(self._shell.boot, identity, duration, deadline)
         return StudentCandidate(identity, duration, deadline)
 
+    def _may_write(self) -> bool:
+        """The lab asks for more than client-go gives: the solution's own deadline holds after a pause too."""
+        return self._host.clock.monotonic() < self.candidate.leading_until()
+
     async def _try_acquire_or_renew(self) -> bool:
         now, candidate = asyncio.get_running_loop().time, self.candidate
         try:

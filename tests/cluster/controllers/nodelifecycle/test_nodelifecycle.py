@@ -243,7 +243,7 @@ def test_pods_that_a_live_kubelet_reports_stay_ready() -> None:
     assert nodelifecycle_pods.reconcile(view(pod("p", "n", ready=True), node("n", "False")), "default/p", ctx()) == DONE
 
 
-def test_a_pod_reported_by_a_briefly_connected_kubelet_stays_ready_for_half_a_grace_period() -> None:
+def test_a_pod_reported_by_a_briefly_connected_kubelet_stays_ready_until_the_next_loss() -> None:
     """It called its pod ready again, and fell silent before it could say so of its node."""
     silent, memory = node("n", "Unknown"), ReadinessObservations()
     quiet, speaks = pod("p", "n", ready=False), pod("p", "n", ready=True)
@@ -256,9 +256,10 @@ def test_a_pod_reported_by_a_briefly_connected_kubelet_stays_ready_for_half_a_gr
     def look(at: float) -> Plan:
         return nodelifecycle_pods.reconcile(view(speaks, silent), "default/p", ctx(memory=memory, monotonic=at))
 
-    assert (look(103.0).actions, look(103.0).requeue_after) == ((), 20.0)
-    assert (look(122.0).actions, look(122.0).requeue_after) == ((), 1.0)
-    assert of(look(123.0), Patch)
+    assert (look(1000.0).actions, look(1000.0).requeue_after) == ((), None)
+    tell(memory, "Node", silent, node("n"), 1001.0)
+    tell(memory, "Node", node("n"), silent, 1100.0)
+    assert of(look(1100.0), Patch)
 
 
 def test_readiness_from_before_the_node_became_unknown_does_not_count() -> None:
