@@ -31,7 +31,7 @@ def hunt(runs: float) -> dict[str, float]:
     from capstan.campaign.scenario_job import simulate_and_judge
     from capstan.scenario import files
 
-    scenario = files.load("hunt/cluster")
+    scenario = files.parse(files.find("hunt/cluster").read_text() + "cluster: {profile: fast}\n", "hunt/cluster")
     began = time.process_time()
     for seed in range(int(runs)):
         simulate_and_judge(scenario, seed)

@@ -19,7 +19,7 @@ from capstan.history.run import Run
 from capstan.history.secrets.values import mode_for
 from capstan.hunt.realizing import for_seed
 from capstan.report.walkthrough.words import Walkthrough, walkthrough_of
-from capstan.scenario import files
+from capstan.scenario import files, stored
 from capstan.scenario.model import Scenario
 from cluster.base.errors import UsageError
 from cluster.base.files.durable import replace_file
@@ -122,11 +122,10 @@ def save_minimal(before: Scenario, shrunk: ShrinkResult, place: Path) -> Minimal
     """Writes `minimal.yaml` and the folder of its run."""
     failing = shrunk.failing
     file = place / MINIMAL
-    write_scenario(failing.scenario.text, file)
+    text = stored.stating(failing.scenario).text
+    write_scenario(text, file)
     replay = files.run_command(str(file), "sim", failing.seed, failing.schedule)
-    scenario = replace(
-        files.parse(failing.scenario.text, str(file), place, inputs=before.inputs), own_images=before.own_images
-    )
+    scenario = replace(files.parse(text, str(file), place, inputs=before.inputs), own_images=before.own_images)
     if shrunk.raised:  # such a run would raise here too, so there is none to record
         return Minimal(before, scenario, shrunk, place, replay, None)
     run, verdict = _write(scenario, failing.seed, failing.schedule, replay, place / run_directory.OF_FINDING)

@@ -22,7 +22,9 @@ TIMEOUT = 0.6
 PAUSE = 0.1
 """Seconds between a read's answer and the client's next read. With more, a cut of one second leaves no time for a
 second write after one has timed out. With less, the marks of a ten-second cut overlap on the page."""
-TIMING = PROFILES["fast"]
+PROFILE = "fast"
+"""The stores of a comparison have this profile, since `TIMEOUT` and the partition are sized for its elections."""
+TIMING = PROFILES[PROFILE]
 LEADER_TIMEOUT = 60.0
 """Seconds until the store must have a leader: raftos takes up to 29 s (docs/course/cap.md)."""
 
@@ -203,7 +205,7 @@ async def disconnect_sides(world: World, names: Sequence[str]) -> None:
 
 
 def spec_of(engine: str, members: int = 3, subnet: int = 77) -> ClusterSpec:
-    return ClusterSpec(masters=members, workers=0, engine=engine, timing=TIMING, subnet=subnet)
+    return ClusterSpec(masters=members, workers=0, engine=engine, profile=PROFILE, timing=TIMING, subnet=subnet)
 
 
 async def start_store(world: World, spec: ClusterSpec, seconds: float) -> CapSetup:

@@ -298,6 +298,8 @@ class Verdict:
     """The `key`, `name` and `reason` of each mechanism without work. Only the verdicts of earlier releases have any."""
     places: Places | None = None
     """Where the clients were, if any asked during a partition."""
+    profile: str = ""
+    """The cluster's profile, unless that was `kubernetes`."""
 
     @property
     def could_not_start(self) -> bool:

@@ -232,7 +232,7 @@ def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
     untested = tuple(str(each) for each in verdict.gaps if each.key not in UNTOUCHED)
     losses = tuple((f.name, v) for f in run.strikes for v in f.losses or () if v.bytes or v.names or v.spared)
     spared = verdict.outcome == "holds" and run.meta.asks_pods and grounds.cuts.only_of_control_plane
-    verdict = replace(verdict, places=places_of(run, only_control_plane=spared))
+    verdict = replace(verdict, places=places_of(run, only_control_plane=spared), profile=run.meta.other_profile)
     risk = _risk(grounds, results) if verdict.outcome == "holds" else None
     return replace(verdict, runtime=runtime, caveats=grounds.caveats, untested=untested, losses=losses, risk=risk)
 

@@ -117,6 +117,8 @@ def cluster_spec(scenario: Scenario, environment: RunEnvironment) -> ClusterSpec
     from capstan.scenario.cluster_options.added import added_hosts_of
 
     shape = scenario.shape
+    if shape.only == "hosts":  # no component has timers then, and the run's own waits may as well be short
+        shape = replace(shape, profile="fast")
     if shape.profile not in PROFILES:
         remedy = f"one of {', '.join(PROFILES)}"
         raise UsageError(f"unknown profile {shape.profile!r}", place=scenario.place, remedy=remedy)

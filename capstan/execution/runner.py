@@ -33,6 +33,7 @@ from capstan.nemesis.timeline import OnSay, Timeline
 from capstan.scenario.cluster_options import inspection
 from capstan.scenario.model import Condition, Scenario, Step
 from capstan.scenario.semantics import crash_point_waits
+from capstan.scenario.time_limits import with_time_limits
 from capstan.scenario.time_ranges import with_times_drawn
 from capstan.scenario.workloads import own_programs
 from capstan.workloads.runner import WorkloadRunner
@@ -76,8 +77,8 @@ class Runner:
         if scenario.disabled and environment.spec is not None:
             text = "`disabled` breaks a cluster for good, so it needs a cluster of the run's own"
             raise UsageError(text, place=scenario.place, remedy="run it in a new cluster")
-        scenario = with_times_drawn(scenario, seed)
         spec = environment.spec or cluster_spec(scenario, environment)
+        scenario = with_time_limits(with_times_drawn(scenario, seed), spec.profile)
         self.world = world
         self.scenario = scenario
         self._began = world.time()
@@ -87,7 +88,7 @@ class Runner:
         )
         self.context = RunContext(world, scenario, spec, environment, seed, self.log)
         # A cluster that is up already has timers in phases of their own.
-        if scenario.draws_phases(seed) and (environment.spec is None or scenario.states_timer_phases):
+        if scenario.draws_phases and (environment.spec is None or scenario.states_timer_phases):
             self.context.timer_phases = TimerPhases(seed)
         self.context.deadline = self._began + _time_allowed(scenario)
         self._observer = Observer(self.context)
@@ -183,7 +184,8 @@ class Runner:
 
     def continue_as(self, scenario: Scenario) -> None:
         """Goes on with another scenario, whose run would have been the same up to this checkpoint."""
-        self.scenario = scenario = with_times_drawn(scenario, self.context.seed)
+        scenario = with_times_drawn(scenario, self.context.seed)
+        self.scenario = scenario = with_time_limits(scenario, self.context.spec.profile)
         self.secrets = known_secrets.of_scenario(scenario)
         for context in self.context.clusters():
             context.scenario = replace(scenario, shape=context.scenario.shape)

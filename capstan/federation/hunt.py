@@ -84,8 +84,10 @@ def _edit(doc: str, entry: Callable[[Random, list[str]], Entry]) -> Fault:
 _FAULTS: Mapping[str, Fault] = {
     "member-lost": lasting("A member is off, cut off, or loses its store, apiserver or agent.", (1, 8), _member_lost),
     "hub-lost": lasting("The hub is off, cut off, or loses its controllers.", (1, 8), _hub_lost),
-    "member-lost-alone": lasting("A member is lost for 7 s before any other fault.", (7, 7), _member_lost),
-    "hub-lost-alone": lasting("The hub is lost for 7 s before any other fault.", (7, 7), _hub_lost),
+    "member-lost-alone": lasting(
+        "A member is lost until the hub has noticed, before any other fault.", (7, 7), _member_lost
+    ),
+    "hub-lost-alone": lasting("The hub is lost for a while before any other fault.", (7, 7), _hub_lost),
     "cut": lasting("Two clusters are cut off from each other, in one direction or both.", (1, 8), _cut),
     "bad-link": lasting("Messages from one cluster to another are late or lost.", (1, 8), _bad_link),
     "power-cut": lasting("One machine loses power.", (1, 8), _power),
@@ -165,12 +167,13 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
         **{f"cluster.members.{name}.mode": rng.choice(["push", "pull"]) for name in members},
         "cluster.failover": rng.random() < 2 / 3 or stage.theme == "one-loss",
         "cluster.journal": "events",
-        "nemesis.for": 3.0 if stage.theme == "one-loss" else round(rng.uniform(8, 14), 1),
+        "nemesis.for": stage.scaled(3.0 if stage.theme == "one-loss" else round(rng.uniform(8, 14), 1)),
         "nemesis.lanes": rng.choice((2, 3)),
-        "nemesis.calm": rng.choice((1.5, 3)),
+        "nemesis.calm": stage.scaled(rng.choice((1.5, 3))),
         "steadyState.after": 120 + stage.longer_by(SETTLED),
-        "settle": 8 + stage.longer_by(SETTLED),
     }
+    if stage.is_fast:  # otherwise a fixed time would be minutes, and the run waits only as long as its checks need
+        found["settle"] = 8 + stage.longer_by(SETTLED)
     ready = [f"cluster {name} is Ready" for name in members]
     own = [stage.get(f"cluster.members.{name}.objects") for name in members]
     if stage.has("cluster.objects") or stage.has("timeline") or any(own):

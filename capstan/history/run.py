@@ -129,6 +129,12 @@ class Meta:
     unmet_links: tuple[str, ...] = ()
     """The place of each entry of the scenario's `links` that no message and no connection has met."""
 
+    @property
+    def other_profile(self) -> str:
+        """The profile if a verdict has to name it, and else "". Added hosts alone and a mere history have none."""
+        has_components = any(host.startswith(("store-", "apiserver-")) for host in self.machines)
+        return self.profile if self.timing and has_components and self.profile != "kubernetes" else ""
+
 
 @dataclass(frozen=True)
 class InjectedFault(FaultRecord):

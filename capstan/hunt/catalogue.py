@@ -1,11 +1,12 @@
 """Declares what can be drawn for one kind of system: its faults, its themes, its settings and its checks.
 
-All of it is written as in a scenario file, as plain data. Times are numbers of seconds.
+All of it is written as in a scenario file, as plain data. Times are numbers of seconds. Those of a catalogue suit the
+profile `fast`, and a stage stretches them for its cluster.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import copy
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import accumulate
 from random import Random
 from typing import Any
@@ -19,10 +20,17 @@ from capstan.scenario.timeline import NESTS
 from capstan.scenario.writer import scenario_to_dict
 from cluster.base.units import parse_duration
 from cluster.config.added_hosts import placed
-from cluster.config.timers import Delay, Timers, excess, growth
+from cluster.config.spec import PROFILES
+from cluster.config.timers import LEADER_REPLACED, Delay, Timers, excess, growth, longest_backoff, value_of
 
 Entry = dict[str, Any]
 """An entry of a timeline, such as {"kill": "leader:store", "for": 1.5}."""
+
+
+def _length(profile: str, delay: Delay) -> float:
+    """A controller's back-off doubles, so faults of a few minutes do not bring it near its limit."""
+    timing = replace(PROFILES[profile], queue_backoff_max=longest_backoff(PROFILES[profile], 0.0))
+    return sum(count * value_of(timing, name) for name, count in delay.items())
 
 
 class Stage:
@@ -89,13 +97,21 @@ class Stage:
     def timers(self) -> Timers:
         return self._scenario.shape.timers
 
-    def longer_by(self, delay: Delay) -> float:
-        """Returns the seconds by which the file's timers lengthen a delay. It is a whole 0 if they do not."""
-        return round(excess(self["cluster.profile"], self.timers, delay), 2) or 0
+    @property
+    def is_fast(self) -> bool:
+        return bool(self["cluster.profile"] == "fast")
 
-    def scaled(self, seconds: float, delay: Delay) -> float:
-        """Returns a time that is to a delay under the file's timers as `seconds` are to it in the profile."""
-        factor = growth(self["cluster.profile"], self.timers, delay)
+    def longer_by(self, delay: Delay) -> float:
+        """Returns the seconds by which a delay is longer than in the profile `fast`. It is a whole 0 if it is not."""
+        profile = self["cluster.profile"]
+        return round(excess(profile, self.timers, delay) + (_length(profile, delay) - _length("fast", delay)), 2) or 0
+
+    def scaled(self, seconds: float, delay: Delay | None = None) -> float:
+        """Returns a time that is to a delay in this cluster as `seconds` are to it in the profile `fast`.
+
+        Without a delay it follows the profile as a whole, and no single timer."""
+        profile, measure = self["cluster.profile"], delay or LEADER_REPLACED
+        factor = growth(profile, self.timers, delay or {}) * (_length(profile, measure) / _length("fast", measure))
         return seconds if factor == 1 else round(seconds * factor, 2)
 
     def fill(self, settings: Mapping[str, Any]) -> dict[str, Any]:
@@ -220,7 +236,7 @@ def lasting(
     `against`, which the fault is meant to outlast at least sometimes."""
 
     def timed(rng: Random, stage: Stage) -> list[Entry]:
-        drawn = stage.scaled(round(rng.uniform(*seconds), 2), against or {})
+        drawn = stage.scaled(round(rng.uniform(*seconds), 2), against)
         return [{**entry, "for": drawn} for entry in entries(rng, stage)]
 
     return Fault(doc, timed)

@@ -130,7 +130,7 @@ def _node_deleted(rng: Random, stage: Stage) -> list[Entry]:
     steps = [
         {"poweroff": worker, "name": name},
         {"delete": {"kind": "Node", "name": worker}, "after": round(rng.uniform(0.1, 1), 2)},
-        {"heal": name, "after": round(rng.uniform(1, 9), 2)},
+        {"heal": name, "after": stage.scaled(round(rng.uniform(1, 9), 2))},
     ]
     return [{"sequence": steps}]
 
@@ -423,15 +423,17 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
         _TIMERS,
         _MACHINES,
     )  # these need several apiservers and candidates
+    span = (12, 20) if stage.theme in ("mixed", _ALONE) else (8, 14)
     found: dict[str, Any] = {
         "cluster.masters": 3 if rng.random() < (0.125 if few else 0.67) else 1,
         "cluster.journal": "events",
-        "nemesis.for": round(rng.uniform(12, 20) if stage.theme in ("mixed", _ALONE) else rng.uniform(8, 14), 1),
+        "nemesis.for": stage.scaled(round(rng.uniform(*span), 1)),
         "nemesis.lanes": rng.choice((3, 4) if stage.theme == "mixed" else (2, 2, 3)),
-        "nemesis.calm": rng.choice((3, 5) if stage.theme == "mixed" else (1, 2, 4)),
+        "nemesis.calm": stage.scaled(rng.choice((3, 5) if stage.theme == "mixed" else (1, 2, 4))),
         "steadyState.after": 120 + stage.longer_by(SETTLED),
-        "settle": 9 + stage.longer_by(SETTLED),
     }
+    if stage.is_fast:  # otherwise a fixed time would be minutes, and the run waits only as long as its checks need
+        found["settle"] = 9 + stage.longer_by(SETTLED)
     if stage.theme == _ALONE:
         found |= {"nemesis.lanes": 1, "nemesis.calm": 1, "rest": _time_to_recover(stage)}
         found["nemesis.for"] += 2 * found["rest"]

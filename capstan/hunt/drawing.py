@@ -131,8 +131,9 @@ def draw_in_theme(scenario: Scenario, name: str, seed: int, world: str = "sim") 
         return None
     first, start = None, 0.0
     if theme.first and rng.random() < theme.with_first:
-        first = draw_move(catalogue, stage, Counter(theme.first), theme.quiet, rng)
-        start = end_of(catalogue, stage, first) + 2 * theme.quiet if first else 0.0
+        quiet = stage.scaled(theme.quiet) if catalogue.name in ("cluster", "federation") else theme.quiet
+        first = draw_move(catalogue, stage, Counter(theme.first), quiet, rng)
+        start = end_of(catalogue, stage, first) + 2 * quiet if first else 0.0
     beside = {k: rate for k, rate in rates.items() if catalogue.overlapping is None or k in catalogue.overlapping}
     of_lanes = filter(None, [rates, *[beside] * (stage["nemesis.lanes"] - 1)])
     lanes = tuple(tuple(_lane(catalogue, stage, each, start, rng)) for each in of_lanes)

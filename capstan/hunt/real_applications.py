@@ -62,7 +62,6 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
         "worlds": ["proc"],
         "cluster.masters": 1,
         "cluster.workers": max(model.size, 3 if _names_machines(stage) else 1),
-        "cluster.profile": "kubernetes",
         "cluster.journal": "events",
         "steadyState.within": 120,
         "steadyState.after": 120,

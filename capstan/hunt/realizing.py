@@ -65,7 +65,7 @@ def document_of(scenario: Scenario, plan: Plan) -> dict[str, Any]:
     head = {name: document.pop(name) for name in ("capstan", "name")}
     head |= {"title": f"{document.pop('title')} (theme {plan.theme})", "seed": plan.seed}
     if scenario.shape.only != "hosts":
-        head["timerPhases"] = "drawn" if scenario.draws_phases(plan.seed) else "shared"
+        head["timerPhases"] = scenario.timer_phases
     for name in ("seed", "timerPhases", "timeline", "duration", "checks"):
         document.pop(name, None)
     if catalogue.course is None:

@@ -11,7 +11,7 @@ from typing import Any
 from capstan.hunt.catalogue import Catalogue, Entry, Fault, Stage, Theme, has_own_raft
 from capstan.scenario.cluster_options.upstream import fixed_options
 from capstan.scenario.targets.semantics import LEADERLESS
-from cluster.config.spec import ONE_HISTORY, OWN_KEY_SPACE, RAFTOS_SETTINGS, REPAIRED_RAFTOS
+from cluster.config.spec import ONE_HISTORY, OWN_KEY_SPACE, PROFILES, RAFTOS_SETTINGS, REPAIRED_RAFTOS
 from cluster.config.timer_support import STORE_OPTIONS
 from cluster.config.timers import ELECTION, HEARTBEAT, timing_for
 from store.engines import ENGINES
@@ -76,9 +76,16 @@ def _workloads(stage: Stage) -> list[Entry]:
 # ── faults ───────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def _a_while(rng: Random) -> float:
+def _pace(stage: Stage) -> float:
+    """Returns how many times as long an election takes as under `fast`. An inspected store gets drawn timeouts."""
+    if _is_inspected(stage):
+        return 1.0
+    return PROFILES[stage["cluster.profile"]].raft_election / PROFILES["fast"].raft_election
+
+
+def _a_while(rng: Random, stage: Stage) -> float:
     """Returns seconds that are far below, near or above an election timeout."""
-    return round(rng.choice((0.02, 0.3, 1.0)) * rng.uniform(0.2, 1.5), 3)
+    return round(rng.choice((0.02, 0.3, 1.0)) * rng.uniform(0.2, 1.5) * _pace(stage), 3)
 
 
 def _disk_after_crash(rng: Random, stage: Stage) -> str:
@@ -87,7 +94,7 @@ def _disk_after_crash(rng: Random, stage: Stage) -> str:
 
 def _crash(targets: str) -> Entries:
     return lambda rng, stage: [
-        {"kill": {"targets": targets, "disk": _disk_after_crash(rng, stage)}, "for": _a_while(rng)}
+        {"kill": {"targets": targets, "disk": _disk_after_crash(rng, stage)}, "for": _a_while(rng, stage)}
     ]
 
 
@@ -96,7 +103,7 @@ def _blackout(rng: Random, stage: Stage) -> list[Entry]:
 
 
 def _pause(targets: str) -> Entries:
-    return lambda rng, stage: [{"pause": targets, "for": _a_while(rng)}]
+    return lambda rng, stage: [{"pause": targets, "for": _a_while(rng, stage)}]
 
 
 def _sparing_clients(rng: Random, stage: Stage) -> Entry:
@@ -108,7 +115,7 @@ def _sparing_clients(rng: Random, stage: Stage) -> Entry:
 
 def _cut(rng: Random, stage: Stage) -> list[Entry]:
     shapes = ("isolate", "random", "random", "bridge") if stage["cluster.masters"] >= 3 else ("isolate",)
-    return [{"partition": {"shape": rng.choice(shapes), **_sparing_clients(rng, stage)}, "for": _a_while(rng)}]
+    return [{"partition": {"shape": rng.choice(shapes), **_sparing_clients(rng, stage)}, "for": _a_while(rng, stage)}]
 
 
 def _cut_leader(rng: Random, stage: Stage) -> list[Entry]:
@@ -121,7 +128,7 @@ def _cut_leader(rng: Random, stage: Stage) -> list[Entry]:
 def _one_way(rng: Random, stage: Stage) -> list[Entry]:
     targets = _LEADER if _has_leader(stage) and rng.random() < 0.5 else _ANY
     fields = {"targets": targets, "direction": rng.choice(("in", "out")), **_sparing_clients(rng, stage)}
-    return [{"isolate": fields, "for": _a_while(rng)}]
+    return [{"isolate": fields, "for": _a_while(rng, stage)}]
 
 
 def _noise(rng: Random, stage: Stage) -> list[Entry]:
@@ -148,16 +155,16 @@ def _late_copies(rng: Random, stage: Stage) -> list[Entry]:
 def _slow_disk(rng: Random, stage: Stage) -> list[Entry]:
     targets = _ANY if rng.random() < 0.7 else "members"
     fields = {"targets": targets, "way": "slow", "probability": 0.6, "by": rng.choice((0.02, 0.3))}
-    return [{"disk": fields, "for": _a_while(rng)}]
+    return [{"disk": fields, "for": _a_while(rng, stage)}]
 
 
 def _broken_disk(rng: Random, stage: Stage) -> list[Entry]:
     way = rng.choice(("full", "write-error", "sync-error", "tear"))
-    return [{"disk": {"targets": _ANY, "way": way, "probability": 0.5}, "for": _a_while(rng)}]
+    return [{"disk": {"targets": _ANY, "way": way, "probability": 0.5}, "for": _a_while(rng, stage)}]
 
 
 def _lose_disk(way: str) -> Entries:
-    return lambda rng, stage: [{"loseDisk": {"targets": _ANY, "way": way}, "for": _a_while(rng)}]
+    return lambda rng, stage: [{"loseDisk": {"targets": _ANY, "way": way}, "for": _a_while(rng, stage)}]
 
 
 def _member_leaves(rng: Random, stage: Stage) -> list[Entry]:
@@ -203,7 +210,7 @@ _FAULTS = {
     "member-replaced": Fault("A member is replaced.", _if(_entry({"replaceMember": _ANY}), has_own_raft), 0.3),
     "alarm": Fault(
         "The store refuses writes for lack of space.",
-        _if(lambda rng, _: [{"alarm": {}, "for": _a_while(rng)}], has_own_raft),
+        _if(lambda rng, stage: [{"alarm": {}, "for": _a_while(rng, stage)}], has_own_raft),
     ),
     **_ambush("vote", "A member loses power right after its vote.", 4.5),
     **_ambush("leader", "A new leader is cut off or loses power at once.", 4),
@@ -307,12 +314,13 @@ def _settings(rng: Random, stage: Stage) -> dict[str, Any]:
     sizes = (1, 1, 3, 3, 5) if is_small else (3,) * (12 if lurks else 3) + (4, 5)
     masters = stage.get("cluster.masters", rng.choice(sizes))
     is_short = lurks and stage.theme == "members"  # its first fault takes a while too
+    span = 0.5 if is_short else 1 if _is_inspected(stage) else 2.5 * _pace(stage)
     settings = {
         "cluster.masters": masters,
         "workloads": _clients(rng, stage),
-        "nemesis.for": round(rng.uniform(3.0, 6.0) * (0.5 if is_short else 1 if _is_inspected(stage) else 2.5), 1),
+        "nemesis.for": round(rng.uniform(3.0, 6.0) * span, 1),
         "nemesis.lanes": rng.choice((1, 1, 1, 2) if lurks and not is_short else (1, 2, 2)),
-        "nemesis.calm": rng.choice((0.1, 0.2, 0.6) if _is_inspected(stage) else (0.3, 0.8, 1.5)),
+        "nemesis.calm": rng.choice((0.1, 0.2, 0.6) if _is_inspected(stage) else (0.3, 0.8, 1.5)) * _pace(stage),
         "losesUnsynced": rng.choice((0.3, 1.0)),
     }
     if not has_own_raft(stage):

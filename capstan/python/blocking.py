@@ -96,7 +96,8 @@ class Cluster:
     def up(cls, name: str | None = None, directory: PathLike | None = None, **options: Any) -> Cluster:
         """Starts a cluster with the options of `capstan up`, and waits until its nodes are Ready.
 
-        With a name or a directory it lives in `DIRECTORY/.capstan/NAME` and keeps its data. Else it is temporary."""
+        With a name or a directory it lives in `DIRECTORY/.capstan/NAME` and keeps its data. Else it is temporary.
+        Most of Kubernetes' timeouts are divided by 20, unless you give `profile="kubernetes"`."""
         return cls._started(ThreadLoop(), AsyncCluster.up(name, directory, **options))
 
     @classmethod
@@ -115,7 +116,8 @@ class Cluster:
     def simulated(cls, *, seed: int = 0, timer_phases: str = "drawn", **options: Any) -> Cluster:
         """Starts a cluster on virtual time, which passes only during calls. The same seed repeats the same events.
 
-        Each seed meets the periodic timers in other phases, unless `timer_phases` is "shared"."""
+        Each seed meets the periodic timers in other phases, unless `timer_phases` is "shared".
+        Most of Kubernetes' timeouts are divided by 20, unless you give `profile="kubernetes"`."""
         phases = phases_named(timer_phases, seed)
 
         async def start() -> AsyncCluster:

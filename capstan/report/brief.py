@@ -12,13 +12,13 @@ from capstan.history.own_hosts import ended_tasks
 from capstan.history.run import InjectedFault, Run
 from capstan.report.measured import measured
 from capstan.report.stresses import shortfalls
-from capstan.report.verdict import painted, power_cuts, tag, untouched
+from capstan.report.verdict import painted, power_cuts, profile_tag, tag, untouched
 from cluster.base.printable import printable
 from cluster.base.wording import counted
 
 _MOST_WORDS = 80
 _LONGEST_FAULT = 160
-_LINES = """{title}
+_LINES = """{title} {profile}
 {faults} {untouched} {pods} {late} {leader} {stress} {checks} {finding}
 {measured} {stale} {syncs}
 {places}
@@ -38,6 +38,7 @@ def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> 
     parts = {
         "word": ["HOLDS"],
         "report": [last],
+        "profile": [profile_tag(run.meta.other_profile)],
         "tasks": _ended_tasks(run),
         "more": [f"`--details` shows {counted(len(gaps) - 2, 'more gap')}." if len(gaps) > 2 else ""],
         "first_gap": first_gap,

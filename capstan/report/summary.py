@@ -28,7 +28,7 @@ from capstan.report.explanation.mistakes import usual_mistakes
 from capstan.report.measured import share_answered
 from capstan.report.page import downgrade_incomplete
 from capstan.report.stresses import shortfalls
-from capstan.report.verdict import exposure, outcome_word, painted, reason, runtime_text, tag
+from capstan.report.verdict import exposure, outcome_word, painted, profile_tag, reason, runtime_text, tag
 from cluster.base.documents import remedies
 from cluster.base.printable import printable
 from cluster.base.wording import counted
@@ -77,7 +77,7 @@ def summary(run: Run, verdict: Verdict, *, colour: bool = False) -> str:
     if meta.replay:
         rest.append(f"replay: {meta.replay}")
     first = f"{word}  " + printable(f"{meta.title or meta.scenario}: {reason(verdict)}{tag(verdict.subject)}")
-    text = "\n".join([first, *map(printable, head), *checks, *map(printable, rest)])
+    text = "\n".join([first + profile_tag(meta.other_profile), *map(printable, head), *checks, *map(printable, rest)])
     return _each_error_once(text, run)
 
 

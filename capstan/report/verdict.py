@@ -34,7 +34,7 @@ _FINDING = ("check", "said", "summary", "looked_at", "because", "evidence", "fig
 _SUBJECT = ("subject", "about", "missing", "stand_in")
 _JUDGED = (*_FINDING, *_SUBJECT, "expected", "reason", "as_expected")
 _OPTIONAL = ("runtime", "caveats", "untested", "gaps", "losses", "controls", "unused", "risk", "places")
-_VERDICT = ("format", "outcome", "status", "reason", "checks", "run", *_OPTIONAL, *_SUBJECT)
+_VERDICT = ("format", "outcome", "profile", "status", "reason", "checks", "run", *_OPTIONAL, *_SUBJECT)
 _WITHOUT_CONTAINERS = (
     "pods were plain processes, without real images or files of their own (docs/reference/containers.md)"
 )
@@ -44,7 +44,7 @@ def to_data(verdict: Verdict) -> dict[str, Any]:
     """Returns {"format": 1, "outcome", "status" (0, 1, 2), "reason", "checks": [one object for each check]}, and
     "runtime" if real pods ran, and "caveats" if something stood in for the real thing. The verdict and each check have
     their "subject", "about", "missing" and "stand_in", and the verdict has "untested", "gaps", "losses", "risk" and
-    "places", unless these are empty.
+    "places", unless these are empty. It has "profile" unless that was `kubernetes`.
 
     Tuples become lists, infinite numbers and NaN become null, and values without a JSON type become text."""
     optional: dict[str, Any]
@@ -58,6 +58,7 @@ def to_data(verdict: Verdict) -> dict[str, Any]:
     return {
         "format": FORMAT,
         "outcome": verdict.outcome,
+        **({"profile": verdict.profile} if verdict.profile else {}),
         "status": verdict.status,
         "reason": verdict.reason,
         **_subject(verdict),
@@ -93,9 +94,15 @@ def tag(subject: str) -> str:
     return f" [{subject}]" if subject else ""
 
 
+def profile_tag(profile: str) -> str:
+    """Returns what the first line of a verdict says of a profile other than `kubernetes`, or "" for none."""
+    return f" (profile {profile})" if profile else ""
+
+
 def limits(verdict: Verdict) -> str:
-    """Returns the end of a verdict's first line: its subject, and what the run has not tested."""
-    return tag(verdict.subject) + (f"; not tested: {'; '.join(verdict.untested)}" if verdict.untested else "")
+    """Returns the end of a verdict's first line: its subject, its profile, and what the run has not tested."""
+    untested = f"; not tested: {'; '.join(verdict.untested)}" if verdict.untested else ""
+    return tag(verdict.subject) + profile_tag(verdict.profile) + untested
 
 
 def painted(outcome: str, text: str, colour: bool) -> str:
@@ -213,6 +220,7 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
     more["gaps"] = tuple(each for each in gaps if each.key in WORDS)  # `untested` has those of other releases too
     more["risk"] = _read_risk(fields["risk"], f"{place}: risk") if "risk" in fields else None
     more["places"] = _read_places(fields["places"], f"{place}: places") if "places" in fields else None
+    more["profile"] = str(fields.get("profile", ""))
     return Verdict(outcome, reason, judged, runtime, caveats, **more)  # type: ignore[arg-type]
 
 

@@ -31,7 +31,7 @@ def scenario_to_repeat(place: Path, before: Run) -> Scenario:
         )
     scenario = replace(scenario, checks=tuple(each for each in scenario.checks if each.check != "own"))
     plain_for_labs(scenario)
-    return replace(scenario, timer_phases=before.meta.timer_phases, shared_seed=None)
+    return replace(scenario, timer_phases=before.meta.timer_phases)
 
 
 def plain_for_labs(scenario: Scenario) -> None:

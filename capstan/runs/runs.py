@@ -28,6 +28,7 @@ from capstan.history.host_states import is_unfinished
 from capstan.history.run import Meta, Run
 from capstan.nemesis.live.fault_list import beside_hosts, choices_beside_hosts, label
 from capstan.output.notices import notice, warn_of_secrets
+from capstan.runs.length import announce_length
 from capstan.runs.pod_network_choice import best_pod_network
 from capstan.runs.requirements import check_requirements, with_own_images
 from capstan.runs.results import Result
@@ -435,6 +436,8 @@ def run(
     check_supported(loaded, chosen)
     more = [*component_options(store, replace or {}), *pod_network_options(pod_network)]
     seed, environment = _prepare(loaded, file, chosen, seed, place, None, repeatable=True, more=more)
+    if chosen == "proc":
+        announce_length(loaded, None)
     done = _in_new_cluster(loaded, seed, environment, place)
     return _result(done, loaded, place, ControlRuns(_in_new_cluster) if control else None)
 
@@ -480,6 +483,8 @@ async def in_cluster(
     if where is not None:
         check_within_reach(loaded, where)
     seed, environment = _prepare(loaded, file, world, seed, place, where, repeatable=False)
+    if world == "proc":
+        announce_length(loaded, standing.spec)
     if where is not None:
         done = await on_cluster(where, loaded, seed, environment, ignore_progress)
     else:

@@ -8,11 +8,11 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from capstan.scenario import application, reader, yaml_source
-from capstan.scenario.cluster_options.timer_phases import MINIMAL as MINIMAL
+from capstan.scenario import application, reader, stored, yaml_source
 from capstan.scenario.importers import krkn
-from capstan.scenario.model import Scenario
+from capstan.scenario.model import DEFAULT_PROFILE, Scenario
 from capstan.scenario.parse_context import OUTAGES, SHIPPED, CheckSchemas
+from capstan.scenario.stored import MINIMAL as MINIMAL
 from capstan.scenario.yaml_source import YamlPart
 from cluster.base.documents.reader import read_text
 from cluster.base.errors import UsageError
@@ -34,7 +34,14 @@ def load(path: str | Path, known: CheckSchemas | None = None, addons: tuple[str,
     """The scenario in a file of any format, recognized by its content. UsageError (a FileError for what is in it) with
     all that is wrong. `known`, `addons`: as for `reader.read`."""
     file = find(path)
-    return parse(read_text(file), str(path), file.parent, known, addons)
+    return _parse_file(read_text(file), file, str(path), known, addons)
+
+
+def _parse_file(text: str, file: Path, place: str, known: CheckSchemas | None, addons: tuple[str, ...]) -> Scenario:
+    unstated = stored.unstated_of(file)
+    if unstated in (None, stored.Unstated(DEFAULT_PROFILE, "drawn")):
+        return parse(text, place, file.parent, known, addons)
+    return stored.stating(parse(text, place, file.parent, known, addons, unstated=unstated))
 
 
 def load_with_application(
@@ -54,11 +61,13 @@ def load_with_application(
     text, objects = read_text(file), tuple(obj for obj, _ in placed)
     scenario = _parse_resources(yaml_source.compose_all(text, path), text, path, objects, url)
     if scenario is None:
-        scenario = application.with_objects(parse(text, path, file.parent, known, addons), objects)
+        scenario = application.with_objects(_parse_file(text, file, path, known, addons), objects)
     elif own_cluster and not scenario.shape.objects and (wanted := _selected_pods(scenario)):
         remedy = "bring the application along with -f MANIFEST, or name a running cluster with --cluster"
         remedy += "; for Capstan's own components, select `namespaces: [kube-system]`"
         raise UsageError(f"it selects the pods {wanted}, and a new cluster has none", place=path, remedy=remedy)
+    elif unstated := stored.unstated_of(file):
+        scenario = stored.stating(stored.as_it_ran(scenario, unstated))
     if not objects and not url and not stand_ins:
         return scenario
     scenario = replace(scenario, stand_ins=(*scenario.stand_ins, *stand_ins))
@@ -92,11 +101,27 @@ def conversion_notes(scenario: Scenario) -> list[str]:
 def parse(
     text: str,
     place: str,
-    folder: Path | None = None,
+    folder: str | Path | None = None,
     known: CheckSchemas | None = None,
     addons: tuple[str, ...] = (),
     *,
     inputs: Inputs | None = None,
+    unstated: stored.Unstated | None = None,
+) -> Scenario:
+    """Reads a text of any format. With `unstated` it is a stored scenario, which keeps the timers that it had."""
+    if unstated is None:
+        return _parse(text, place, folder, known, addons, inputs, DEFAULT_PROFILE)
+    return stored.as_it_ran(_parse(text, place, folder, known, addons, inputs, unstated.profile), unstated)
+
+
+def _parse(
+    text: str,
+    place: str,
+    folder: str | Path | None,
+    known: CheckSchemas | None,
+    addons: tuple[str, ...],
+    inputs: Inputs | None,
+    profile: str,
 ) -> Scenario:
     parts = yaml_source.compose_all(text, place)
     if (scenario := _parse_resources(parts, text, place)) is not None:
@@ -107,7 +132,7 @@ def parse(
         return chaostoolkit_reader.read(text, place)
     for part in parts:
         krkn.refuse(part)
-    return reader.read(text, place, folder, known, addons, inputs=inputs)
+    return reader.read(text, place, folder, known, addons, inputs=inputs, profile=profile)
 
 
 def _parse_resources(

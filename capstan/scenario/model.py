@@ -15,6 +15,8 @@ from cluster.world.choices import Choice
 
 WorldName = Literal["sim", "proc"]
 WORLDS: tuple[WorldName, ...] = ("sim", "proc")
+DEFAULT_PROFILE = "kubernetes"
+"""A verdict is about Kubernetes' timers, unless the user asks for others."""
 COMMAND = "command"
 """The type of workload that runs a command of the user's."""
 HUB_MASTERS = 1
@@ -129,6 +131,8 @@ class Step:
     """The `within` that limits the action itself, as that of a `drain` does. With None the action has its default."""
     one_by_one: bool = False
     """A `sequence` is carried out once for each pod or machine of its first target."""
+    states_within: bool = field(default=False, compare=False)
+    """Whether the file states `within`. The default grows with the profile (time_limits.py), and a stated one stays."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -207,7 +211,7 @@ class ClusterShape:
     masters: int = 3
     workers: int = 3
     zones: tuple[str, ...] = ()
-    profile: str = "fast"
+    profile: str = DEFAULT_PROFILE
     engine: str = "raft"
     objects: tuple[Mapping[str, Any], ...] = ()
     options: Mapping[str, Any] = field(default_factory=dict)
@@ -253,6 +257,12 @@ class ClusterShape:
     """The time of a message between two machines, unless one of the `links` has it. With None it is the usual one."""
     links: tuple[LinkLatency, ...] = ()
     sync_time: Distribution | None = None
+    states_profile: bool = field(default=False, compare=False)
+
+    @property
+    def other_profile(self) -> str:
+        """The profile if a verdict has to name it, and else ""."""
+        return "" if self.only == "hosts" or self.profile == DEFAULT_PROFILE else self.profile
 
     @property
     def own_times(self) -> list[str]:
@@ -329,6 +339,8 @@ class SteadyState:
     conditions: tuple[Condition, ...] = ()
     within: float = 60.0
     after: float = 60.0
+    stated: frozenset[str] = field(default=frozenset(), compare=False)
+    """The limits that the file states. The default of the others grows with the profile (time_limits.py)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -431,13 +443,11 @@ class Scenario:
     timer_phases: str = "drawn"
     """With "drawn", each seed meets the periodic timers in other phases. With "shared", all hosts start at once."""
     states_timer_phases: bool = field(default=False, compare=False)
-    shared_seed: int | None = field(default=None, compare=False)
-    """The seed of a file that names one run and does not state `timerPhases`. Releases that drew no phases have
-    written such files, so this seed keeps the shared ones."""
 
-    def draws_phases(self, seed: int) -> bool:
+    @property
+    def draws_phases(self) -> bool:
         """Added hosts have timers of which Capstan knows nothing, so a cluster of those alone has no phases to draw."""
-        return self.timer_phases == "drawn" and seed != self.shared_seed and self.shape.only != "hosts"
+        return self.timer_phases == "drawn" and self.shape.only != "hosts"
 
     @property
     def waits_for_checks(self) -> bool:

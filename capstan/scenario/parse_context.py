@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol
 
 from capstan.scenario import stated_use, yaml_source
-from capstan.scenario.model import CheckSpec, Condition, Step, Target, Workload
+from capstan.scenario.model import DEFAULT_PROFILE, CheckSpec, Condition, Step, Target, Workload
 from capstan.scenario.yaml_source import Problems, YamlPart
 from cluster.base.documents.reader import MAX_BYTES, read_stream
 from cluster.base.errors import UsageError
@@ -66,6 +66,8 @@ class ParseContext:
     folder: Path | None = None
     known: CheckSchemas | None = None
     inputs: Inputs = field(default_factory=Inputs)
+    profile: str = DEFAULT_PROFILE
+    """The cluster has this one unless the file states another."""
     problems: Problems = field(default_factory=Problems)
     targets: list[tuple[Target, YamlPart]] = field(default_factory=list)
     conditions: list[tuple[Condition, YamlPart]] = field(default_factory=list)

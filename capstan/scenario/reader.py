@@ -20,6 +20,7 @@ from capstan.scenario.cluster_options.feature_gates import check_gates
 from capstan.scenario.cluster_options.timers import check_timers
 from capstan.scenario.cluster_options.upstream import camel_case, check_options, check_replace
 from capstan.scenario.model import (
+    DEFAULT_PROFILE,
     HUB_MASTERS,
     WORLDS,
     CheckSpec,
@@ -68,6 +69,7 @@ def read(
     addons: tuple[str, ...] = (),
     *,
     inputs: Inputs | None = None,
+    profile: str = DEFAULT_PROFILE,
 ) -> Scenario:
     """The scenario in `text`. `place` names the file in messages; `folder` is where its manifests are looked for first;
     `known`: the checks that exist (`capstan.checkers.registry.CHECKS`; None: names and options of checks
@@ -76,16 +78,17 @@ def read(
     `addons` are those of the running cluster that the scenario is for. A file that needs one without naming it gets
     them, and a text that says so, since the run's folder is judged without that cluster.
 
-    `inputs` are those of the scenario from which this one is derived, so that no file is read a second time."""
+    `inputs` are those of the scenario from which this one is derived, so that no file is read a second time.
+    `profile` is that of a file which states none."""
     inputs = inputs or Inputs("" if folder is None else str(Path(folder).absolute()))
     try:
-        return _read(text, place, folder, known, (), inputs)
+        return _read(text, place, folder, known, (), inputs, profile)
     except FileError:
         if not addons:
             raise
     from capstan.scenario import writer  # most runs do without this import
 
-    scenario = _read(text, place, folder, known, addons, inputs)
+    scenario = _read(text, place, folder, known, addons, inputs, profile)
     return replace(scenario, text=writer.dump(scenario))
 
 
@@ -101,8 +104,9 @@ def _read(
     known: CheckSchemas | None,
     addons: tuple[str, ...],
     inputs: Inputs,
+    profile: str,
 ) -> Scenario:
-    reading = ParseContext(place, None if folder is None else Path(folder), known, inputs=inputs)
+    reading = ParseContext(place, None if folder is None else Path(folder), known, inputs=inputs, profile=profile)
     scenario = _read_part(yaml_source.compose(text, place), reading, addons)
     return replace(scenario, text=text, object_places=tuple(reading.object_places))
 
@@ -125,7 +129,8 @@ def _read_part(part: YamlPart, reading: ParseContext, addons: tuple[str, ...]) -
         scenario = replace(scenario, shape=replace(shape, addons=(*shape.addons, *more)))
     if "choices" in given:
         scenario = _with_choices(scenario, given["choices"], reading)
-    scenario = timer_phases.with_stated(scenario, part, reading)
+    if "timerPhases" in given:
+        scenario = timer_phases.with_stated(scenario, given["timerPhases"], reading)
     if "disabled" in given:
         scenario = replace(scenario, disabled=variants.read_mechanisms("disabled", given["disabled"], reading))
     if "tests" in given:
@@ -207,7 +212,9 @@ def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseConte
         teaches=plain.get("teaches", "").strip(),
         worlds=plain.get("worlds", WORLDS) or WORLDS,
         seed=plain.get("seed", 0),
-        shape=_shape(given["cluster"], reading) if "cluster" in given else ClusterShape(stated=frozenset()),
+        shape=_shape(given["cluster"], reading)
+        if "cluster" in given
+        else ClusterShape(profile=reading.profile, stated=frozenset()),
         workloads=tuple(
             w for key in ("workload", "workloads") if key in given for w in _workloads(given[key], reading)
         ),
@@ -268,6 +275,7 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
         return ClusterShape()
     found = fields.parse_mapping(CLUSTER, part, reading)
     found = {SHAPE_NAMES.get(name, name): value for name, value in found.items()}
+    found.setdefault("profile", reading.profile)
     if "engine" in found:
         found["engine"] = engine_for(found["engine"], is_store_alone=found.get("only") == "store")
     given = part.fields()
@@ -312,7 +320,8 @@ def _shape(part: YamlPart, reading: ParseContext) -> ClusterShape:
         reading.problems.add(given["schedulerTies"], "another scheduler breaks its own ties", "leave it out")
     if found.get("dns") is False and "dns" in found.get("addons", ()):
         reading.problems.add(given["dns"], "the add-on dns is asked for too", "leave out one of the two")
-    return ClusterShape(**found, stated=frozenset(found.keys() & given.keys() & {"masters", "workers", "engine"}))
+    stated = frozenset(found.keys() & given.keys() & {"masters", "workers", "engine"})
+    return ClusterShape(**found, stated=stated, states_profile="profile" in given)
 
 
 def _log_text(log: Any) -> str:
@@ -407,7 +416,8 @@ def _options(
 
 def _steady(part: YamlPart, reading: ParseContext) -> SteadyState:
     if part.is_mapping:
-        return SteadyState(**fields.parse_mapping(STEADY, part, reading))
+        values = fields.parse_mapping(STEADY, part, reading)
+        return SteadyState(**values, stated=frozenset(values.keys() - {"conditions"}))
     found = fields.parse_field(STEADY["conditions"], part, reading)
     return SteadyState(found if found is not fields.INVALID else ())
 

@@ -70,7 +70,10 @@ CLUSTER: Mapping[str, FieldSpec] = {
     "workers": FieldSpec("integer", "workers: 0 to 2000", ClusterShape().workers),
     "zones": FieldSpec("words", "zones of the workers, in turn; or one for each worker", ()),
     "profile": FieldSpec(
-        "word", "timeouts and intervals of all components", ClusterShape().profile, choices=tuple(PROFILES)
+        "word",
+        "timeouts and intervals of all components; `fast` divides most of them by 20",
+        ClusterShape().profile,
+        choices=tuple(PROFILES),
     ),
     "timers": FieldSpec("timers", "as `up --timer`, such as {node-monitor-grace-period: 5s}", {}),
     "engine": FieldSpec(
@@ -244,8 +247,14 @@ NEMESIS: Mapping[str, FieldSpec] = {
 
 STEADY: Mapping[str, FieldSpec] = {
     "conditions": FieldSpec("conditions", "conditions that must hold", required=True),
-    "within": FieldSpec("duration", "time limit before the timeline", SteadyState().within),
-    "after": FieldSpec("duration", "time limit after healing", SteadyState().after),
+    "within": FieldSpec(
+        "duration",
+        "time limit before the timeline; with the profile `kubernetes` the default is 3m",
+        SteadyState().within,
+    ),
+    "after": FieldSpec(
+        "duration", "time limit after healing; with the profile `kubernetes` the default is 15m", SteadyState().after
+    ),
 }
 
 STEP: Mapping[str, FieldSpec] = {
@@ -263,8 +272,8 @@ STEP: Mapping[str, FieldSpec] = {
     "when": FieldSpec("condition", "condition that must hold before the action begins"),
     "within": FieldSpec(
         "duration",
-        "time limit of `when` and `await`; without `when`, of `drain`, `evict` and `crashPoint`, "
-        "which have defaults of their own",
+        "time limit of `when` and `await`, whose default is 15m with the profile `kubernetes`; without `when`, "
+        "of `drain`, `evict` and `crashPoint`, which have defaults of their own",
         60.0,
     ),
     "every": FieldSpec("duration", "interval at which the action is repeated", 0.0),

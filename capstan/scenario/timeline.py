@@ -78,6 +78,7 @@ def _entry(name: str, given: Mapping[str, YamlPart], part: YamlPart, reading: Pa
         lasting=read.get("for", 0.0),
         when=read.get("when"),
         within=read.get("within", 60.0),
+        states_within="within" in read,
         every=read.get("every", 0.0),
         repeat=read.get("repeat", 0),
         until=read.get("until"),

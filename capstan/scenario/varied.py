@@ -383,4 +383,6 @@ def _document(base: Scenario, settings: Sequence[_Setting]) -> YamlPart:
             part, absent = paths.stated_part(written, section)
             root = root if absent else paths.with_value(root, section, part.node)
     root = paths.with_value(root, ("name",), base.name)
+    if base.shape.only != "hosts" and paths.stated_part(root, ("cluster", "profile"))[1]:
+        root = paths.with_value(root, ("cluster", "profile"), base.shape.profile)
     return paths.with_value(root, ("folder",), base.folder) if base.folder else root

@@ -1,10 +1,10 @@
 """A scenario as a file again: plain data, and YAML that reads back as the same scenario (places and text apart).
 
-Defaults are left out, except `duration`.
+Defaults are left out, except `duration` and the profile.
 """
 
 from collections.abc import Callable, Mapping
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from typing import Any
 
 import yaml
@@ -18,6 +18,7 @@ from capstan.scenario.model import (
     MemberShape,
     Nemesis,
     Scenario,
+    SteadyState,
     Step,
     Target,
     Workload,
@@ -57,14 +58,6 @@ def dump(scenario: Scenario) -> str:
     return yaml.dump(data, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=110)
 
 
-def with_shared_phases(scenario: Scenario) -> Scenario:
-    """Returns the scenario with shared phases of its timers, and a text that says so, unless it states others."""
-    if scenario.states_timer_phases or scenario.shape.only == "hosts":
-        return scenario
-    shared = replace(scenario, timer_phases="shared", shared_seed=None)
-    return replace(shared, text=dump(shared))
-
-
 class _Dumper(yaml.SafeDumper):
     def ignore_aliases(self, data: Any) -> bool:
         return True
@@ -93,9 +86,10 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
         result["teaches"] = scenario.teaches
     if scenario.worlds != WORLDS:
         result["worlds"] = list(scenario.worlds)
-    if scenario.seed or scenario.seed == scenario.shared_seed:
+    if scenario.seed:
         result["seed"] = scenario.seed
-    if _must_state_phases(scenario):
+    has_timers = scenario.shape.only != "hosts"
+    if has_timers and (scenario.states_timer_phases or scenario.timer_phases == "shared"):
         result["timerPhases"] = scenario.timer_phases
     if scenario.states_folder:
         result["folder"] = scenario.folder
@@ -103,12 +97,13 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
     stated = {name: value for name, value in shape.items() if name in (scenario.shape.stated or ())}
     if scenario.shape.members and scenario.shape.masters != HUB_MASTERS:
         stated["masters"] = scenario.shape.masters
-    if written := stated | _fields(CLUSTER, shape):
-        result["cluster"] = written
+    result["cluster"] = stated | _fields(CLUSTER, shape | {"profile": None})
+    if has_timers:
+        result["cluster"]["profile"] = scenario.shape.profile
     if scenario.workloads:
         result["workloads"] = [_workload(w) for w in scenario.workloads]
     if scenario.steady.conditions:
-        result["steadyState"] = _fields(STEADY, {name: getattr(scenario.steady, name) for name in STEADY})
+        result["steadyState"] = _steady(scenario.steady)
     if scenario.warm_up:
         result["warmUp"] = [step_to_dict(s) for s in scenario.warm_up]
     if scenario.timeline:
@@ -131,12 +126,10 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
     return result
 
 
-def _must_state_phases(scenario: Scenario) -> bool:
-    """Returns whether a reader would otherwise give the scenario's own seed other phases than it has now."""
-    if scenario.shape.only == "hosts" or scenario.seed == scenario.shared_seed:
-        return False
-    is_one_run = bool(scenario.seed or scenario.choices)
-    return is_one_run or scenario.states_timer_phases or scenario.timer_phases == "shared"
+def _steady(steady: SteadyState) -> dict[str, Any]:
+    """A stated limit is written even if it has the default value, which would grow with the profile."""
+    stated = {name: format_duration(getattr(steady, name)) for name in sorted(steady.stated)}
+    return _fields(STEADY, {name: getattr(steady, name) for name in STEADY}) | stated
 
 
 def _add_nemesis(result: dict[str, Any], scenario: Scenario, nemesis: Nemesis) -> None:
@@ -172,8 +165,12 @@ def step_to_dict(entry: Step) -> dict[str, Any]:
         whole = list(args) == [short] and not isinstance(args[short], dict)
         result[entry.action] = args[short] if whole else args or None
     values = {name: getattr(entry, STEP_NAMES.get(name, name)) for name in STEP}
-    limit = {} if entry.time_limit is None else {"within": format_duration(entry.time_limit)}
-    return result | _fields(STEP, values) | limit
+    result |= _fields(STEP, values)
+    if entry.time_limit is not None:
+        result["within"] = format_duration(entry.time_limit)
+    elif entry.states_within:
+        result["within"] = format_duration(entry.within)
+    return result
 
 
 def _inner_step(entry: Step, outer_cluster: str) -> dict[str, Any]:

@@ -7,7 +7,7 @@ from typing import Any
 from capstan.connection.cluster_folder import SPEC
 from capstan.connection.running_cluster import RunningCluster
 from capstan.execution.context import SIM, cluster_spec
-from capstan.scenario import reader
+from capstan.scenario import files, stored
 from capstan.scenario.model import Scenario
 from capstan.simulation.noting import note_spec
 from capstan.simulation.server.steps import SECONDS
@@ -33,7 +33,7 @@ class Lesson:
     times: Sequence[float]
 
     def scenario(self) -> Scenario:
-        return reader.read(self.text, self.place, self.folder)
+        return files.parse(self.text, self.place, self.folder, unstated=stored.EARLIER)
 
 
 def spec_of(scenario: Scenario) -> ClusterSpec:

@@ -30,7 +30,7 @@ def load(path: str | Path) -> Scenario:
 def rehearse(scenario: Scenario) -> Lesson:
     """Raises UsageError if the scenario cannot be played."""
     _refuse_unplayable(scenario)
-    scenario = writer.with_shared_phases(scenario)  # a link to a moment of a lesson counts its time from the boot
+    scenario = replace(scenario, states_timer_phases=True)  # a lesson that states none is an earlier one
     run, verdict = _judged(scenario)
     sentences = _steps_of_finding(run, verdict)
     if not sentences and (spaced := _spaced(scenario.timeline)) != scenario.timeline:

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from capstan.checkers.registry import CHECKS
-from capstan.scenario import reader, writer
+from capstan.scenario import files, stored, writer
 from capstan.simulation.actions import Action
 from cluster.base.units import format_duration
 from cluster.world import choices
@@ -54,7 +54,9 @@ def played_document(
     """Returns the scenario that the input `play` has begun, with the choices that were made, for a file in `folder`.
 
     `play` is its progress, as the question `choices` gives it."""
-    scenario = reader.read(request["text"], request["place"], request["folder"] or None, CHECKS)
+    scenario = files.parse(
+        request["text"], request["place"], request["folder"] or None, CHECKS, unstated=stored.EARLIER
+    )
     document = writer.scenario_to_dict(scenario)
     if scenario.folder:
         document["folder"] = os.path.relpath(scenario.folder, folder.resolve())

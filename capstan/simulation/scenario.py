@@ -53,6 +53,7 @@ def scenario_text(
             "name": name,
             "title": f"From a simulated cluster: {printable(saved.latest or choices[-1].sentence())[:200]}",
             "seed": seed,
+            **({} if spec.only == HOSTS else {"timerPhases": "shared"}),  # as `up` has started the hosts
             **({"cluster": cluster} if (cluster := _cluster(spec)) else {}),
             **({"timeline": timeline} if timeline else {}),
             **({"choices": [choice.to_data() for choice in choices]} if choices else {}),

@@ -239,7 +239,9 @@ class SweepDriver:
         plots = tuple(_masked_plot(plot, self._masked) for plot in self._plots)
         indexes = {each.point: index for index, each in enumerate(self._variants)}
         replay = None if self._folder is None else _Replay(self._folder, indexes, self.world, options.schedule)
-        return SweepData(title, self.world, axes, self._rows, options.measures, plots, replay, self.total - self.ended)
+        profile = max(each.scenario.shape.other_profile for each in self._variants)
+        not_run = self.total - self.ended
+        return SweepData(title, self.world, axes, self._rows, options.measures, plots, replay, not_run, profile)
 
     def _masked(self, words: str) -> str:
         for secrets in filter(None, self._secrets):

@@ -28,7 +28,7 @@ def branch(scenario: Scenario, run: Run, time: float, strike: Step) -> Scenario:
         raise UsageError(f"{time:.2f} s is outside of the timeline", remedy=f"choose {began:.2f} s to {ended:.2f} s")
     at = math.ceil((time - began) * 1000) / 1000
     scenario = with_times_drawn(scenario, run.meta.seed)
-    scenario = replace(scenario, timer_phases=run.meta.timer_phases, shared_seed=None)
+    scenario = replace(scenario, timer_phases=run.meta.timer_phases)
     steps = _Cutter(run, began, at).cut(scenario.timeline, 0.0, (replace(strike, at=at),))
     # A run looks up what may have "changed" before each fault, also for the conditions of entries that come later.
     kept = _changes(steps)

@@ -22,11 +22,22 @@ def test_the_first_seed_finds_what_survive_misses_and_the_mend_helps(tmp_path):
     shell = Shell(tmp_path)
     shell.file("web.yaml", MANIFEST)
     options = ("--survive", "rollout", "--seeds", "1", "--shrink-for", "0")
-    printed = shell.run("hunt", "-f", "web.yaml", "--first", "--jobs", "1", *options, status=1)
+    printed = shell.run("hunt", "-f", "web.yaml", "--profile", "fast", "--first", "--jobs", "1", *options, status=1)
     assert_shows(printed, HUNT.partition("shrinking 1 of 1")[0])
     shell.file("web.yaml", MANIFEST.replace("  replicas: 3\n", f"  replicas: 3\n  {MEND}"))
     done = shell.attempt(
-        "run", "hunt/cluster", "--world", "sim", "--seed", "0", "-f", "web.yaml", "--no-report", "--details"
+        "run",
+        "hunt/cluster",
+        "--world",
+        "sim",
+        "--seed",
+        "0",
+        "-f",
+        "web.yaml",
+        "--profile",
+        "fast",
+        "--no-report",
+        "--details",
     )
     assert re.search(r"^  ok +steady-state ", done.out, re.MULTILINE), done.text
     assert "violated" not in done.out

@@ -150,23 +150,13 @@ def test_a_cluster_in_python_draws_its_phases_unless_they_are_to_be_shared():
         capstan.Cluster.simulated(timer_phases="random")
 
 
-@pytest.mark.parametrize(
-    ("fields", "place", "shared"),
-    [
-        ({}, "mine.yaml", []),
-        ({"seed": 2}, "mine.yaml", [2]),
-        ({}, "finding/minimal.yaml", [0]),
-        ({"seed": 2, "timerPhases": "drawn"}, "finding/minimal.yaml", []),
-        ({"timerPhases": "shared"}, "mine.yaml", [0, 1, 2]),
-        ({"choices": [{"kill": "store-0", "at": "500ms"}]}, "mine.yaml", [0, 1, 2]),
-    ],
-)
-def test_a_file_that_names_one_run_keeps_its_shared_phases_also_when_it_is_written_anew(fields, place, shared):
-    scenario = read(SMALL | fields, place)
-    assert [seed for seed in range(3) if not scenario.draws_phases(seed)] == shared
-    for seed in range(3):
-        again = read(writer.dump(for_seed(scenario, seed)))
-        assert again.draws_phases(seed) == (seed not in shared)
+@pytest.mark.parametrize("place", ["mine.yaml", "finding/minimal.yaml"])
+@pytest.mark.parametrize("stated", [{}, {"timerPhases": "drawn"}, {"timerPhases": "shared"}])
+@pytest.mark.parametrize("fields", [{}, {"seed": 2}, {"choices": [{"kill": "store-0", "at": "500ms"}]}])
+def test_only_the_field_decides_the_phases_also_when_a_file_is_written_anew(fields, stated, place):
+    scenario = read(SMALL | fields | stated, place)
+    again = read(writer.dump(for_seed(scenario, 1)))
+    assert scenario.draws_phases == again.draws_phases == (stated.get("timerPhases") != "shared")
 
 
 @pytest.mark.parametrize("is_other", [False, True])
@@ -183,11 +173,11 @@ def test_a_finding_of_another_release_says_so(tmp_path, capsys, is_other):
 
 def test_the_plan_of_a_hunt_draws_its_phases():
     scenario = read({"capstan": 1, "cluster": {"profile": "fast", "only": "store"}, "nemesis": "all"})
-    assert all(for_seed(scenario, seed).draws_phases(seed) for seed in range(3))
+    assert all(for_seed(scenario, seed).draws_phases for seed in range(3))
 
 
 def test_a_run_says_whether_it_has_drawn_its_phases():
-    drawn, shared = simulate(read(SMALL), 2), simulate(read(SMALL | {"seed": 2}), 2)
+    drawn, shared = simulate(read(SMALL), 2), simulate(read(SMALL | {"timerPhases": "shared"}), 2)
     assert (drawn.meta.timer_phases, shared.meta.timer_phases) == ("drawn", "shared")
     assert {record[0] for record in shared.records if record[4] == "boot"} == {0}
     assert len({record[0] for record in drawn.records if record[4] == "boot"}) == 3

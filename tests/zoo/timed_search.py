@@ -21,6 +21,7 @@ from capstan.hunt.drawing import catalogue_of, draw_in_theme, draw_move, end_of,
 from capstan.hunt.plan import Move
 from capstan.hunt.realizing import for_seed, realize
 from capstan.scenario import files
+from capstan.scenario.cluster_options.components import with_profile
 from capstan.scenario.model import Scenario
 from capstan.scenario.yaml_source import suggest
 from cluster.base.errors import UsageError
@@ -117,7 +118,7 @@ def measure(system: str, words: Sequence[str], rounds: int, cap: float) -> dict[
         bugs = choose_bugs(system, words)
     except UsageError as error:
         return {"refused": error.args[0], "remedy": error.remedy}
-    scenario = files.load(f"hunt/{system}")
+    scenario = with_profile(files.load(f"hunt/{system}"), "fast")
     _is_violated(for_seed(scenario, 0))  # imports and caches would count against the first search
     gc.collect()
     gc.freeze()

@@ -76,6 +76,7 @@ async def bring_up(cluster: str, given: dict[str, Any], output: str, ui: bool) -
     elif spec.store_alone:
         runs = f"simulated with seed {plan.seed}" if is_simulated else f"in {ready:.2f} s"
         print(f"cluster {cluster!r} is up: {counted(spec.members, 'member')} of the store {spec.engine}, {runs}")
+        _print_profile(spec)
         _print_added(spec)
         for line in labs:
             print(line)
@@ -101,6 +102,7 @@ async def bring_up(cluster: str, given: dict[str, Any], output: str, ui: bool) -
         _print_added(spec)
         for line in labs:
             print(line)
+        _print_profile(spec)
         if spec.timers:
             print(f"timers: {', '.join(timers.as_words(spec.timers))}")
         if spec.without:
@@ -126,6 +128,11 @@ def _warn_of_secret_arguments(spec: ClusterSpec, where: Path) -> None:
         secrets.add_records(hosts)
     if secrets:
         warn_of_private_file(where)
+
+
+def _print_profile(spec: ClusterSpec) -> None:
+    if spec.profile == "fast":
+        print("profile: fast, which divides most of Kubernetes' timeouts by 20")
 
 
 def _print_added(spec: ClusterSpec) -> None:

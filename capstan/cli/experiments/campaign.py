@@ -12,7 +12,7 @@ from typing import Any
 from capstan.campaign.driver import CampaignDriver, CampaignOptions
 from capstan.campaign.seeds import parse
 from capstan.cli.exit_status import INTERRUPTED, OF_OUTCOME
-from capstan.cli.experiments.campaign_progress import ProgressPrinter
+from capstan.cli.experiments.campaign_progress import ProgressPrinter, profile_data, profile_lines
 from capstan.cli.experiments.campaign_shrinking import minimal_data, minimal_lines, shrinking_status
 from capstan.execution.cluster_setup import check_supported
 from capstan.hunt.realizing import for_seed, validate
@@ -60,6 +60,7 @@ def run(scenario: Scenario, options: CampaignOptions) -> int:
     """Runs the campaign, prints its progress and its summary, and returns the exit status."""
     driver = CampaignDriver(scenario, options)
     printer = ProgressPrinter(driver.statistics, options.replay, quiet=options.as_json)
+    printer.say(*profile_lines(scenario))
     driver.campaign.on_failure, driver.campaign.on_tick = printer.failure, printer.bar
     driver.on_searched = printer.summary
     driver.on_chosen = lambda chosen: printer.say(
@@ -77,5 +78,6 @@ def run(scenario: Scenario, options: CampaignOptions) -> int:
         warn_if_secret(scenario, driver.minimal.place)
     tally = driver.statistics
     if options.as_json:
-        print(json.dumps({**tally.data(), "kept": driver.kept, "shrunk": minimal_data(driver.minimal)}, indent=1))
+        results = {"kept": driver.kept, "shrunk": minimal_data(driver.minimal)}
+        print(json.dumps({**profile_data(scenario), **tally.data(), **results}, indent=1))
     return INTERRUPTED if tally.interrupted else OF_OUTCOME[tally.outcome]

@@ -9,6 +9,7 @@ from capstan.campaign.coverage import Coverage
 from capstan.campaign.result import Result
 from capstan.campaign.statistics import CampaignStatistics
 from capstan.cli.printer import Printer
+from capstan.scenario.model import Scenario
 from cluster.base.wording import counted
 
 WIDTH = 30
@@ -45,6 +46,16 @@ class ProgressPrinter(Printer):
 
     def summary(self) -> None:
         self.say(*lines(self.statistics, self._replay))
+
+
+def profile_lines(scenario: Scenario) -> list[str]:
+    """Returns the line with which many runs begin, if their timers are not those of Kubernetes."""
+    name = scenario.shape.other_profile
+    return [f"The runs have the profile {name}, whose times are not those of Kubernetes."] if name else []
+
+
+def profile_data(scenario: Scenario) -> dict[str, str]:
+    return {"profile": name} if (name := scenario.shape.other_profile) else {}
 
 
 def outcomes_line(statistics: CampaignStatistics) -> str:

@@ -15,7 +15,7 @@ from typing import Any
 import click
 
 from capstan.campaign.seeds import parse as parse_seeds
-from capstan.cap.clients import PAUSE, CapSetup, spec_of, start_store
+from capstan.cap.clients import PAUSE, PROFILE, CapSetup, spec_of, start_store
 from capstan.cap.experiment import run_cap
 from capstan.cap.pacelc import LatencyRun, run_latency
 from capstan.cli import output as out
@@ -38,6 +38,7 @@ from capstan.report.cap.text import (
     ledger_lines,
     outcome_lines,
 )
+from capstan.report.verdict import profile_tag
 from capstan.simulation.noting import noted_change
 from cluster.base.errors import UsageError
 from cluster.base.files.durable import replace_file
@@ -124,7 +125,7 @@ def compare(wanted: Comparison, where: Path, quiet: bool) -> int:
     files = _write(wanted, reports, where)
     if quiet:
         head = {"world": wanted.world, "seed": wanted.seed, "seconds": wanted.seconds, "page": str(files[0])}
-        print(out.to_json(head | {"engines": [report.data() for report in reports]}))
+        print(out.to_json(head | {"profile": PROFILE, "engines": [report.data() for report in reports]}))
     else:
         print_comparison(reports, wanted)
         print(f"\npage: {files[0]}")
@@ -134,7 +135,8 @@ def compare(wanted: Comparison, where: Path, quiet: bool) -> int:
 def print_comparison(reports: Sequence[CapReport], wanted: Comparison) -> None:
     names = [report.engine for report in reports]
     print("The minority is one of three members: the leader, if there is one. The majority is the other two.")
-    print(f"The links between them are cut for {wanted.seconds:g} s, and the two sides write one key in turn.\n")
+    print(f"The links between them are cut for {wanted.seconds:g} s, and the two sides write one key in turn.")
+    print(f"The stores have the profile {PROFILE}, so they elect sooner than etcd.\n")
     print(out.render_table(["SIDE", "WHAT", "", *names], ledger_lines(reports)))
     print()
     print(out.render_table(["AFTERWARDS", *names], outcome_lines(reports)))
@@ -255,10 +257,10 @@ def ledger_table(report: CapReport) -> str:
     return out.render_table(["SIDE", "WHAT", "TRIED", "ANSWERED", "REFUSED", "NO ANSWER", "STALE"], rows)
 
 
-def print_report(report: CapReport) -> None:
+def print_report(report: CapReport, profile: str = "") -> None:
     available = report.engine in AVAILABLE_ENGINES
     role = f"no leader; {report.leader} was cut off" if available else f"{report.leader} was the leader"
-    print(f"{','.join(report.minority)} | {','.join(report.majority)}: {role}\n")
+    print(f"{','.join(report.minority)} | {','.join(report.majority)}: {role}{profile_tag(profile)}\n")
     print(ledger_table(report))
     if report.engine in UNJUDGED_ENGINES:
         print(
@@ -364,7 +366,8 @@ def cap_command(
     name = cluster or DEFAULT
     if lengths is not None and len(lengths) > 1:
         return _sweep_running(name, lengths, pause, output)
-    return _print_running(asyncio.run(_on_running(name, lengths[0] if lengths else 2.5, pause)), output)
+    report = asyncio.run(_on_running(name, lengths[0] if lengths else 2.5, pause))
+    return _print_running(report, _other_profile(name), output)
 
 
 def _lengths(text: str) -> tuple[float, ...]:
@@ -420,11 +423,17 @@ async def _on_running(cluster: str, seconds: float, pause: float) -> CapReport:
             return await run_cap(running.world, setup)
 
 
-def _print_running(report: CapReport, output: str) -> int:
+def _other_profile(cluster: str) -> str:
+    """Returns the cluster's profile if a verdict has to name it, and else ""."""
+    profile = load_spec(folder(cluster)).profile
+    return "" if profile == "kubernetes" else profile
+
+
+def _print_running(report: CapReport, profile: str, output: str) -> int:
     if output == "json":
-        print(out.to_json(report.data()))
+        print(out.to_json(report.data() | ({"profile": profile} if profile else {})))
     else:
-        print_report(report)
+        print_report(report, profile)
         for problem in report.problems():
             print(f"FAILED: {problem}")
     return 1 if report.problems() else 0
@@ -445,7 +454,9 @@ def _sweep_engines(wanted: Comparison, lengths: Sequence[float], seeds: range, w
         report: CapReport = _in_world(one, spec, _PartitionRun(one, spec))
         return report
 
-    return sweep_lengths(experiment, lengths, wanted.engines, seeds, wanted.world, where, as_json=output == "json")
+    return sweep_lengths(
+        experiment, lengths, wanted.engines, seeds, wanted.world, where, as_json=output == "json", profile=PROFILE
+    )
 
 
 def _sweep_running(cluster: str, lengths: Sequence[float], pause: float, output: str) -> int:
@@ -458,4 +469,6 @@ def _sweep_running(cluster: str, lengths: Sequence[float], pause: float, output:
         return asyncio.run(_on_running(cluster, seconds, pause))
 
     engines, where = [load_spec(folder(cluster)).engine], Path.cwd() / STATE / CAP
-    return sweep_lengths(experiment, lengths, engines, range(1), "proc", where, as_json=output == "json")
+    return sweep_lengths(
+        experiment, lengths, engines, range(1), "proc", where, as_json=output == "json", profile=_other_profile(cluster)
+    )

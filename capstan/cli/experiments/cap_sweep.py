@@ -30,6 +30,7 @@ def sweep_lengths(
     where: Path,
     *,
     as_json: bool,
+    profile: str = "",
 ) -> int:
     """Calls the `experiment` with each length, engine and seed, writes the results, and returns the exit status."""
     check_size([len(lengths), len(engines)], seeds, "cap")
@@ -51,5 +52,5 @@ def sweep_lengths(
     interrupted = with_progress(run_all, runs.__len__, len(planned))
     runs += [SweepRun(point, seed, "unknown", NOT_RUN, {}) for point, seed in planned[len(runs) :]]
     axes = Axis("seconds", tuple(f"{length:g}" for length in lengths), tuple(lengths)), Axis("engine", tuple(engines))
-    status = finish(SweepData(TITLE, world, axes, tuple(runs)), where, as_json=as_json)
+    status = finish(SweepData(TITLE, world, axes, tuple(runs), profile=profile), where, as_json=as_json)
     return INTERRUPTED if interrupted else status

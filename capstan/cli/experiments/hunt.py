@@ -45,6 +45,7 @@ _DEFAULT_SECONDS = 60.0
     help="The faults of `survive` that -f begins with: all, none, or some with commas.  "
     "[default: all, but none with --seed, --lab or a single seed]",
 )
+@click.option("--profile", default="", help="kubernetes or fast: the cluster's timers, and not the scenario's.")
 @click.option("--pod-network", "pod_network", default="", help="loopback or private: the addresses that pods get.")
 @click.option("--lab", "labs", multiple=True, help="Run the solution in this folder of a lab; repeatable.")
 @click.option(

@@ -18,7 +18,14 @@ from capstan.campaign.hunt import Finding, Hunt
 from capstan.campaign.result import Outcome, Result
 from capstan.cli.exit_status import INTERRUPTED, OF_OUTCOME
 from capstan.cli.experiments import hunt_coverage
-from capstan.cli.experiments.campaign_progress import coverage_lines, determinism, elapsed_text, ended_task_lines
+from capstan.cli.experiments.campaign_progress import (
+    coverage_lines,
+    determinism,
+    elapsed_text,
+    ended_task_lines,
+    profile_data,
+    profile_lines,
+)
 from capstan.cli.experiments.campaign_shrinking import minimal_data, minimal_lines, shrinking_status
 from capstan.cli.experiments.hunt_survival import Opening
 from capstan.cli.experiments.survive import describe
@@ -57,6 +64,7 @@ def run(
     hunt.scope = replace(hunt.scope, notes=[*hunt.scope.notes, *notes])
     if survival is not None:
         printer.say(f"{describe(survival)}\n\nThe hunt goes on with faults that each seed draws.")
+    printer.say(*profile_lines(scenario))
     printer.say(*note_lines(hunt))  # before any time is spent, and again beside the verdict
     hunt.on_finding, hunt.on_failure, hunt.on_tick = printer.finding, printer.note_guesses, printer.bar
     driver.on_searched, driver.on_chosen, driver.on_shrunk = printer.summary, printer.chosen, printer.shrunk
@@ -69,7 +77,7 @@ def run(
         warn_if_secret(scenario, next(iter(driver.minimals.values())).place.parent)
     if order.as_json:
         search = {"search": printer.coverage()} if printer.coverage else {}
-        print(json.dumps(_data(hunt, order, driver.minimals, survival) | search, indent=1))
+        print(json.dumps(profile_data(scenario) | _data(hunt, order, driver.minimals, survival) | search, indent=1))
     return INTERRUPTED if interrupted else OF_OUTCOME[_outcome(hunt, survival)]
 
 

@@ -16,7 +16,7 @@ from capstan.campaign.seeds import parse as parse_seeds
 from capstan.checkers.registry import CHECKS
 from capstan.cli.exit_status import INTERRUPTED, OF_OUTCOME
 from capstan.cli.experiments.campaign import processes
-from capstan.cli.experiments.campaign_progress import elapsed_text, outcomes_line
+from capstan.cli.experiments.campaign_progress import elapsed_text, outcomes_line, profile_data, profile_lines
 from capstan.cli.experiments.hunt_progress import (
     evidence_data,
     finding_data,
@@ -33,14 +33,15 @@ from capstan.hunt.real import load
 from capstan.hunt.real.folder import HuntFolder
 from capstan.hunt.real.hunt import Case, RealHunt, RealOptions
 from capstan.hunt.real.repetition import repeat
-from capstan.hunt.realizing import faults_of
+from capstan.hunt.realizing import faults_of, for_seed
 from capstan.output.notices import notice
 from capstan.runs.bundles import bundle_lines
+from capstan.runs.length import announce_length
 from capstan.runs.pod_network_choice import best_pod_network
 from capstan.runs.run_folders import new_folder
 from capstan.runs.runs import warn_if_secret
 from capstan.scenario import application, reader
-from capstan.scenario.cluster_options.components import with_pod_network
+from capstan.scenario.cluster_options.components import with_pod_network, with_profile
 from capstan.scenario.files import MINIMAL
 from capstan.scenario.model import Scenario
 from capstan.scenario.workloads.own_client import USUAL_CHECKS
@@ -82,7 +83,8 @@ def scenario_of_options(flags: dict[str, Any]) -> Scenario:
     scenario = reader.read(json.dumps(document), "the options of hunt", Path.cwd(), CHECKS)
     assert scenario.nemesis is not None
     nemesis = replace(scenario.nemesis, places={"": "-f", "down": "--down"})
-    return replace(with_pod_network(scenario, flags["pod_network"]), place="-f", nemesis=nemesis)
+    scenario = with_profile(with_pod_network(scenario, flags["pod_network"]), flags["profile"])
+    return replace(scenario, place="-f", nemesis=nemesis)
 
 
 def _require_linux() -> None:
@@ -133,6 +135,8 @@ def run_seeds(scenario: Scenario, flags: dict[str, Any], *, as_json: bool) -> in
     jobs, folder = _jobs(flags), _checked_folder(scenario, seeds, flags, flags["keep"] or flags["directory"], "seeds")
     warn_if_secret(scenario, folder.path)
     printer = Printer(quiet=as_json)
+    printer.say(*profile_lines(scenario))
+    announce_length(for_seed(scenario, seeds.start, "proc"), None)
 
     def show(result: Result) -> None:
         report = folder.record(real.name_of(result.seed)) / REPORT
@@ -141,7 +145,7 @@ def run_seeds(scenario: Scenario, flags: dict[str, Any], *, as_json: bool) -> in
     statistics = repeat(scenario, seeds, folder, jobs, flags["on"], show)
     printer.say(outcomes_line(statistics))
     if as_json:
-        print(json.dumps({**statistics.data(), "folder": str(folder.path)}, indent=1))
+        print(json.dumps({**profile_data(scenario), **statistics.data(), "folder": str(folder.path)}, indent=1))
     return INTERRUPTED if statistics.interrupted else OF_OUTCOME[statistics.outcome]
 
 
@@ -172,7 +176,7 @@ def _jobs(flags: dict[str, Any]) -> int:
 def _carry_out(hunt: RealHunt, *, as_json: bool) -> int:
     warn_if_secret(hunt.scenario, hunt.folder.path)
     printer, began = Printer(quiet=as_json), time.monotonic()
-    printer.say(_opening(hunt), *note_lines(hunt.tally))
+    printer.say(*profile_lines(hunt.scenario), _opening(hunt), *note_lines(hunt.tally))
     hunt.on_tick = lambda running: printer.status(_status(time.monotonic() - began, running))
     hunt.on_result = lambda result: printer.say(_result_line(result))
     hunt.on_searched = lambda: printer.say("", *_summary(hunt))
@@ -184,7 +188,7 @@ def _carry_out(hunt: RealHunt, *, as_json: bool) -> int:
         printer.say("", f"to go on: {command_line('hunt', '--resume', hunt.folder.path)}")
     printer.clear()
     if as_json:
-        print(json.dumps(_data(hunt), indent=1))
+        print(json.dumps(profile_data(hunt.scenario) | _data(hunt), indent=1))
     return INTERRUPTED if interrupted else OF_OUTCOME[hunt.tally.outcome]
 
 

@@ -42,6 +42,7 @@ from capstan.report.summary import summary
 from capstan.report.verdict import to_data
 from capstan.runs import runs
 from capstan.runs.bundles import bundle_lines
+from capstan.runs.length import announce_length
 from capstan.runs.repetition import plain_for_labs, scenario_to_repeat
 from capstan.runs.requirements import check_requirements, with_own_images
 from capstan.runs.run_folders import new_folder
@@ -52,6 +53,7 @@ from capstan.scenario.cluster_options.components import (
     pod_network_options,
     with_components,
     with_pod_network,
+    with_profile,
 )
 from capstan.scenario.cluster_options.upstream import programs_of
 from capstan.scenario.model import Scenario
@@ -96,6 +98,7 @@ _WHY_DIFFERENT = {
 @click.option(
     "--replace", "replace", multiple=True, help="Run Kubernetes' own program, as in scheduler=upstream; repeatable."
 )
+@click.option("--profile", default="", help="kubernetes or fast: the cluster's timers, and not the scenario's.")
 @click.option("--pod-network", "pod_network", default="", help="loopback or private, and not the scenario's.")
 @click.option("--lab", "labs", multiple=True, help="Run the solution in this folder of a lab; repeatable.")
 @click.option("--seed", type=int, default=None, help="Seed of all random choices, if not the scenario's own.")
@@ -189,6 +192,8 @@ def run_command(file: str, world: str, output: str, **flags: Any) -> int:
     venue = RunEnvironment(chosen, replay=replay, started_at=runs.now(), schedule=flags["schedule"])
     runs.begin_record(place, scenario, str(files.find(file).absolute()), venue, seed)
     printer.begin(scenario, venue, seed)
+    if chosen == "proc":
+        announce_length(scenario, running if flags["on"] else None)
     run = _execute(printer, flags["on"], scenario, seed, venue, place)
     controls = runs.ControlRuns(partial(_execute, RunPrinter(quiet=True), ""), printer.begin_control)
     try:
@@ -264,7 +269,11 @@ def load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path, 
     words = (*(word for option in given if option[1] for word in option), *component_options(store, replaced))
     labs, network = flags.get("labs", ()), flags.get("pod_network", "")
     words += tuple(pod_network_options(network))
-    changed = with_pod_network(with_components(scenario, store, add_labs(replaced, labs)), network)
+    if profile := flags.get("profile", ""):
+        words += ("--profile", profile)
+    changed = with_pod_network(
+        with_components(with_profile(scenario, profile), store, add_labs(replaced, labs)), network
+    )
     plain_for_labs(changed)
     notes = check_labs(changed.shape.replace)
     if notes:

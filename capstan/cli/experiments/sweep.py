@@ -187,6 +187,8 @@ def _print(data: SweepData, folder: Path, files: Sequence[Path], *, as_json: boo
         print(printable("\n\n".join(filter(None, _paragraphs(data, files)))))
         return
     head = {"outcome": data.outcome, "world": data.world, "folder": str(folder), "notes": list(text.notes(data))}
+    if data.profile:
+        head["profile"] = data.profile
     print(json.dumps(head, indent=1).removesuffix("\n}"), end="")
     for name, table in TABLES.items():  # row by row, since there may be too many for the memory
         print(f',\n "{name}": [', end="")

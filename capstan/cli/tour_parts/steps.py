@@ -190,7 +190,8 @@ async def _failover(tour: TourReport, stage: Stage) -> None:
         renewed = last_renewal(await client.get("Lease", node, "kube-node-lease"))
         timing = cluster.spec.timing
         tour.write_line(
-            f"   its lease was renewed {stage.now() - renewed:.2f} s ago. With this timing profile a node is NotReady "
+            f"   its lease was renewed {stage.now() - renewed:.2f} s ago. With the profile {cluster.spec.profile}, "
+            "which shortens Kubernetes' timeouts, a node is NotReady "
             f"{timing.node_monitor_grace:g} s after the last renewal, and its pods are evicted "
             f"{timing.default_toleration:g} s later:"
         )

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from capstan.execution.recording import run_directory
 from capstan.history.secrets.values import PRIVATE
-from capstan.scenario import files
+from capstan.scenario import files, stored
 from capstan.scenario.model import Scenario
 from cluster.base.errors import UsageError
 from cluster.base.files import inputs as kept
@@ -51,6 +51,8 @@ def scenario_in(folder: Path, text: str) -> Scenario:
     Earlier releases kept no files, so those of their runs are read beside the original scenario."""
     named = run_directory.scenario_path(folder)
     place = named or str(folder / run_directory.SCENARIO)
+    unstated = stored.unstated_of(folder / run_directory.SCENARIO)
     if (inputs := read(folder)) is None:
-        return files.parse(text, place, Path(place).parent)
-    return files.parse(text, place, Path(inputs.folder), inputs=replace(inputs, programs={}, is_record=True))
+        return files.parse(text, place, Path(place).parent, unstated=unstated)
+    recorded = replace(inputs, programs={}, is_record=True)
+    return files.parse(text, place, Path(inputs.folder), inputs=recorded, unstated=unstated)

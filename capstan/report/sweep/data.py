@@ -133,6 +133,8 @@ class SweepData:
     """Returns the command that repeats a run."""
     not_run: int = 0
     """So many of the runs were not made, because the sweep was stopped."""
+    profile: str = ""
+    """The profile of some or all variants, if that is not `kubernetes`."""
 
     @cached_property
     def census(self) -> Census:

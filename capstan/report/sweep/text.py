@@ -11,6 +11,7 @@ from capstan.report.sweep.data import Spread, SweepData
 from capstan.report.sweep.plot_spec import MEAN, PlotSpec, Published
 from capstan.report.sweep.ruler import conversion
 from capstan.report.templates import figure
+from capstan.report.verdict import profile_tag
 from cluster.base.wording import counted
 
 _LISTED = 5
@@ -26,7 +27,7 @@ class Trouble(NamedTuple):
 
 def headline(data: SweepData) -> str:
     counts = ", ".join(f"{data.outcomes[name]} {name}" for name in ("holds", "violated", "unknown"))
-    return f"{counted(len(data.runs), 'run')}: {counts}"
+    return f"{counted(len(data.runs), 'run')}: {counts}{profile_tag(data.profile)}"
 
 
 def table(data: SweepData) -> tuple[list[str], list[list[str]]]:

@@ -1,4 +1,4 @@
-"""Gives a scenario the cluster that `--store`, `--replace`, `--lab` and `--pod-network` ask for."""
+"""Gives a scenario the cluster that `--store`, `--replace`, `--lab`, `--profile` and `--pod-network` ask for."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -14,6 +14,7 @@ from cluster.config.spec import (
     ENGINES,
     LAB_MEMBERS,
     ONE_HISTORY,
+    PROFILES,
     REPAIRED_RAFTOS,
     engine_for,
     labs_in,
@@ -47,6 +48,20 @@ def with_components(scenario: Scenario, store: str, replaced: Mapping[str, str])
         changed = f"{shape.masters} masters"
     reader.read(text, f"{scenario.name} with {changed}", Path.cwd())  # its timeline may need the other cluster
     return replace(scenario, shape=shape, text=text)
+
+
+def with_profile(scenario: Scenario, name: str) -> Scenario:
+    """Returns the scenario with this profile, and a text that says so. With "" it stays as it is. Raises UsageError."""
+    if not name:
+        return scenario
+    if name not in PROFILES:
+        raise UsageError(f"unknown profile {name!r}", place="--profile", remedy=" or ".join(PROFILES))
+    if scenario.shape.only == "hosts":
+        raise UsageError("Capstan does not set the timers of added hosts", place="--profile", remedy="leave it out")
+    changed = replace(scenario, shape=replace(scenario.shape, profile=name, states_profile=True))
+    check_options(changed.shape, "--profile")
+    check_timers(changed.shape, "--profile")
+    return replace(changed, text=writer.dump(changed))
 
 
 def check_pod_network(name: str) -> None:

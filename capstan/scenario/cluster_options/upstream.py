@@ -149,7 +149,7 @@ def unapplied_settings(shape: ClusterShape, profile: str, store: Mapping[str, An
     Earlier releases ran such a scenario, so these are reported and not refused."""
     numbers = {name: value for name, value in shape.options.items() if name not in ALL_STORE_FLAGS}
     found = [f"{camel_case(name)}: {value}" for name, value in numbers.items() if store.get(name) != value]
-    if shape.profile not in (profile, ClusterShape().profile):
+    if shape.states_profile and shape.profile != profile:
         found.insert(0, f"profile: {shape.profile}")
     return tuple(found)
 

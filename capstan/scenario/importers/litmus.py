@@ -85,7 +85,7 @@ _REFUSED: Mapping[str, tuple[str, str]] = {
 }
 """Maps a pattern of experiments on the machines of a provider to the reason for their refusal, and its remedy."""
 _RECOVERY = 180.0
-"""Seconds for which Litmus waits for the pods to be Ready, between two rounds and at the end."""
+"""Seconds for which Litmus waits for the pods to be Ready, between two rounds."""
 _KEEP_PODS_RUNNING = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet")
 _VM_BYTES = 256 * 2.0**20
 """The memory that stress-ng's `--vm` workers share unless they are given an amount."""
@@ -388,15 +388,14 @@ def _http_headers(e: _Experiment) -> list[Step]:
 
 
 _Reader = Callable[[_Experiment], list[Step]]
-_NODE_FAILURES: Mapping[str, _Reader] = {
+_ON_ONE_NODE: Mapping[str, _Reader] = {
     "kubelet-service-kill": lambda e: e.lasting("kill", {"targets": e.targets}, 90),
     "docker-service-kill": _docker_service_kill,
     "node-taint": _node_taint,
     "node-restart": _node_restart,
     "node-poweroff": _node_restart,
+    "node-drain": _node_drain,
 }
-"""The outcome of these depends on how their duration compares with Kubernetes' timers, so they run with those."""
-_ON_ONE_NODE: Mapping[str, _Reader] = {**_NODE_FAILURES, "node-drain": _node_drain}
 _ON_NODES: Mapping[str, _Reader] = {
     **_ON_ONE_NODE,
     "node-cpu-hog": _node_cpu_hog,
@@ -438,17 +437,7 @@ def read(text: str, place: str, objects: Sequence[Mapping[str, Any]] = ()) -> Sc
     engines = [part for part in resources if word(part, "kind") != "ChaosExperiment"] or resources
     installed = dict(_installed(part, mesh) for part in resources if word(part, "kind") == "ChaosExperiment")
     groups = [steps for part in engines if (steps := _engine(part, installed, mesh))]
-    if not any(_has_node_failure(part) for part in engines):
-        return scenario(engines[0], groups, "Litmus", text, mesh)
-    mesh.notes.append("the run's own cluster gets the profile `kubernetes`; a running cluster keeps its timers")
-    found = scenario(engines[0], groups, "Litmus", text, mesh)
-    steady = replace(found.steady, after=_RECOVERY)
-    return replace(found, shape=replace(found.shape, profile="kubernetes"), steady=steady)
-
-
-def _has_node_failure(engine: YamlPart) -> bool:
-    experiments = engine.fields().get("spec", engine).fields().get("experiments")
-    return experiments is not None and any(word(item, "name") in _NODE_FAILURES for item in experiments.items())
+    return scenario(engines[0], groups, "Litmus", text, mesh)
 
 
 def _installed(part: YamlPart, mesh: MeshConverter) -> tuple[str, Variables]:

@@ -13,7 +13,7 @@ from capstan.checkers.registry import CHECKS
 from capstan.execution.context import RunEnvironment
 from capstan.execution.recording.run_log import RunLog
 from capstan.execution.runner import Runner
-from capstan.scenario import reader
+from capstan.scenario import files, stored
 from capstan.simulation.server.steering import Steering
 from cluster.base.errors import UsageError
 from cluster.sim.chooser import Chooser
@@ -28,7 +28,9 @@ class Play:
     `on_say` is called after each sentence."""
 
     def __init__(self, steering: Steering, request: Mapping[str, Any], on_say: Callable[[], None]) -> None:
-        self.scenario = reader.read(request["text"], request["place"], request["folder"] or None, CHECKS)
+        self.scenario = files.parse(
+            request["text"], request["place"], request["folder"] or None, CHECKS, unstated=stored.EARLIER
+        )
         self.said: list[tuple[float, Mapping[str, Any]]] = []
         """The time and the fields of each sentence so far."""
         self.left_at: float | None = None

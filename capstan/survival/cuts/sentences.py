@@ -64,6 +64,8 @@ def summary(answer: Answer) -> list[str]:
     if not answer.has_met_pods:
         return ["It is unknown what the application gives up in a partition, because no pod lay behind a cut."]
     said = [*_given_up(answer), *_behind_the_cuts(answer), *_doubles(answer), _worst_way_back(answer)]
+    if answer.is_shortened:
+        said.append("The runs had the profile fast, and their times were converted to those of Kubernetes.")
     if not answer.is_complete:
         said.append("This answer is incomplete, as its last lines say.")
     return said

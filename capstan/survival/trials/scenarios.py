@@ -230,7 +230,8 @@ def _first_pods(setup: Setup) -> list[str]:
 def _cluster(setup: Setup, *, fast: bool) -> dict[str, Any]:
     stage = setup.stage
     if stage.topology is None:
-        return {"zones": list(stage.zones)} if stage.zones else {}
+        zones = {"zones": list(stage.zones)} if stage.zones else {}
+        return {"profile": "fast" if stage.is_fast else "kubernetes", **zones}
     cluster: dict[str, Any] = {"masters": 1, "workers": stage.workers, "schedulerTies": "together"}
     if stage.zones:
         cluster["zones"] = [node.zone for node in stage.topology.nodes]

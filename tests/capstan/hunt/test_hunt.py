@@ -140,7 +140,7 @@ def test_a_fault_may_miss_only_if_it_says_so_and_another_one_hits(entries, outco
 
 
 def test_shrinking_takes_away_drawn_faults_and_keeps_the_frame_of_the_plan():
-    drawn = for_seed(read("capstan: 1\nnemesis: {themes: [mixed]}", "x.yaml"), 0)
+    drawn = for_seed(read("capstan: 1\ncluster: {profile: fast}\nnemesis: {themes: [mixed]}", "x.yaml"), 0)
     needed = max((step for step in walk_steps(drawn.timeline) if step.lasting), key=lambda step: step.at)
 
     def play(task):
@@ -235,7 +235,7 @@ def test_a_mistake_is_refused_before_anything_is_written(capstan, tmp_path, word
 
 def test_shrinking_keeps_the_worker_of_a_deleted_node_off():
     """Without the rest of its move, the deletion would fail for a reason that the finding did not have."""
-    scenario = read("capstan: 1\nnemesis: {themes: [nodes]}", "x.yaml")
+    scenario = read("capstan: 1\ncluster: {profile: fast}\nnemesis: {themes: [nodes]}", "x.yaml")
     drawn = next(each for seed in range(99) if "kind: Node" in (each := for_seed(scenario, seed)).text)
 
     def play(task):

@@ -46,7 +46,7 @@ def jobs(monkeypatch):
 @pytest.fixture
 def hunt(tmp_path, monkeypatch, capsys, jobs):
     def call(words):
-        status = main(["hunt", "-f", "app", "--jobs", "1", *words.split()])
+        status = main(["hunt", "-f", "app", "--profile", "fast", "--jobs", "1", *words.split()])
         printed = capsys.readouterr()
         return status, printed.out or printed.err
 

@@ -324,6 +324,4 @@ def scenarios(draw: st.DrawFn) -> Scenario:
         (check,),
         timer_phases=draw(st.sampled_from(["drawn", "shared"])),
     )
-    if drawn.timer_phases == "drawn" and draw(st.booleans()):  # as a file that states a seed, and no `timerPhases`
-        drawn = replace(drawn, shared_seed=drawn.seed)
     return replace(drawn, worlds=("sim", "proc")) if any(inspection.users(drawn)) else drawn

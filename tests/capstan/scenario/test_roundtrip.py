@@ -51,9 +51,8 @@ def test_a_scenario_is_read_as_it_was_written(scenario: Scenario) -> None:
     text = writer.dump(scenario)
     again = placeless(read(text, "f.yaml"))
     assert again == scenario
-    # Equality sees neither the start of a range, nor the seed that keeps the shared phases.
+    # Equality does not see the start of a range.
     assert times_of(again.timeline) == times_of(scenario.timeline)
-    assert again.shared_seed == scenario.shared_seed
 
 
 @settings(max_examples=examples(40))

@@ -5,13 +5,15 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
+import yaml
+
 from capstan.checkers.registry import CHECKS
 from capstan.course.labs.definition import is_source, require_small, source_text
 from capstan.course.labs.mappings import parse_mapping
 from capstan.course.labs.scenarios import fields
 from capstan.course.labs.scenarios.handed_out import needed_by
 from capstan.course.labs.scenarios.preparing import check_names, is_grounded, scenario_problems
-from capstan.scenario import reader
+from capstan.scenario import reader, yaml_source
 from capstan.scenario.model import Scenario
 from cluster.base.documents.reader import read_text
 from cluster.base.errors import UsageError
@@ -60,6 +62,8 @@ def files_of_new_lab(paths: Sequence[Path], given: Sequence[str]) -> dict[str, s
             if reference.setdefault(name, beside[name]) != beside[name]:
                 raise UsageError(f"two different files are called {name}", place=str(path), remedy="rename one")
         scenarios[path.name] = scenario
+    for name, scenario in scenarios.items():
+        reference[name] = _stating_profile(reference[name], scenario)
     require_small([len(text.encode()) for text in reference.values()], str(paths[0]))
     kinds = list(dict.fromkeys(kind for each in scenarios.values() for kind in each.shape.add))
     if unknown := set(given).difference(kinds):
@@ -69,6 +73,20 @@ def files_of_new_lab(paths: Sequence[Path], given: Sequence[str]) -> dict[str, s
     fields.read_trials(parse_mapping(definition, "lab.yaml"), "--scenario")
     files = {"lab.yaml": definition, "README.md": _TEXT.format(title=title)}
     return files | {f"reference/{name}": text for name, text in reference.items()}
+
+
+def _stating_profile(text: str, scenario: Scenario) -> str:
+    """A lab that states no profile has `fast`, as earlier ones had. The teacher's comments and layout stay."""
+    if scenario.shape.only == "hosts" or scenario.shape.states_profile:
+        return text
+    cluster = yaml_source.compose(text, scenario.place).fields()["cluster"].node
+    assert isinstance(cluster, yaml.MappingNode)
+    first = cluster.value[0][0].start_mark
+    separator = ", " if cluster.flow_style else "\n" + " " * first.column
+    lines = text.split("\n")
+    before, after = lines[first.line][: first.column], lines[first.line][first.column :]
+    lines[first.line] = f"{before}profile: {scenario.shape.profile}{separator}{after}"
+    return "\n".join(lines)
 
 
 def _definition(title: str, scenarios: dict[str, Scenario], given: Sequence[str]) -> str:

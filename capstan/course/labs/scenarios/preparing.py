@@ -21,7 +21,7 @@ from capstan.course.labs.rubrics import SAFETY
 from capstan.course.labs.scenarios.fields import ScenarioTrials, Trial
 from capstan.course.labs.scenarios.handed_out import entry_points, needed_by, runs_marked_lines
 from capstan.course.labs.scenarios.marks import BEGIN, END
-from capstan.scenario import reader, writer
+from capstan.scenario import reader, stored, writer
 from capstan.scenario.model import CheckSpec, Scenario
 from capstan.scenario.workloads import own_programs
 from capstan.scenario.workloads.own_client import program_words
@@ -90,8 +90,9 @@ def prepared(lab: Lab, name: str, parameters: Mapping[str, Any] | None = None) -
 
 @lru_cache(maxsize=64)
 def _read(text: str, path: str, inputs: Inputs) -> Scenario:
-    """A lab draws the phases of timers only if it says so, since the grades of an existing one must stay."""
-    return writer.with_shared_phases(reader.read(text, path, Path(path).parent, CHECKS, inputs=inputs))
+    """A lab has drawn phases and Kubernetes' timers only if it says so, since an existing one must keep its grades."""
+    scenario = reader.read(text, path, Path(path).parent, CHECKS, inputs=inputs, profile=stored.EARLIER.profile)
+    return stored.stating(stored.as_it_ran(scenario, stored.EARLIER))
 
 
 def _require_parameters(lab: Lab, text: str, error: UsageError) -> None:

@@ -9,12 +9,12 @@ from capstan.survival.report.sentences.gate import improvements, warnings
 def report_of(survival: Survival) -> Report:
     entries, gate = findings.entries_of(survival), survival.gate
     word, reason = verdict.word_and_reason(survival)
-    extent = coverage.extent(survival)
+    extent, profile = coverage.extent(survival), verdict.profile_sentence(survival)
     return Report(
         survival,
         word,
-        f"{extent} {reason}",
-        headline=f"{extent} {verdict.headline(survival)}",
+        f"{extent} {reason} {profile}".rstrip(),
+        headline=f"{extent} {verdict.headline(survival)} {profile}".rstrip(),
         extent=extent,
         unread=list(map(coverage.part_text, survival.unread)),
         way_on=coverage.way_on(survival),

@@ -36,6 +36,14 @@ def word_and_reason(survival: Survival) -> tuple[str, str]:
     return _GATE_WORDS[survival.status], " ".join(sentences)
 
 
+def profile_sentence(survival: Survival) -> str:
+    """Names the profile `fast` if any fault was tried under it."""
+    strips = [cell.strip for _, row in survival.rows for cell in row.values() if cell.strip]
+    if not any(strip.is_shortened for strip in strips):
+        return ""
+    return "Faults ran with the profile fast, and their long waits were converted."
+
+
 def headline(survival: Survival) -> str:
     if survival.outcome == "unknown":
         return _doubt(survival)

@@ -162,10 +162,10 @@ def test_the_command_decides_how_a_node_goes_down(command, action, way):
     assert (step.action, step.args["way"]) == (action, way)
 
 
-@pytest.mark.parametrize(("name", "profile"), [("kubelet-service-kill", "kubernetes"), ("node-drain", "fast")])
-def test_a_failing_node_meets_the_timers_of_kubernetes(name, profile):
+@pytest.mark.parametrize("name", ["kubelet-service-kill", "node-drain"])
+def test_a_failing_node_meets_the_timers_of_kubernetes(name):
     converted = writer.dump(files.parse(engine(name), "engine.yaml"))
-    assert files.parse(converted, "again.yaml").shape.profile == profile
+    assert files.parse(converted, "again.yaml").shape.profile == "kubernetes"
 
 
 @pytest.mark.parametrize(
