@@ -71,6 +71,9 @@ POLL_INTERVAL = 0.05
 """Seconds between two polls of what no watch reports."""
 SYNC_TIMEOUT = 5.0
 """Timeout, in seconds, of the first list of a kind."""
+_AIMED_AT = ("Pod", "Node")
+LIST_PATIENCE = 2.0
+"""Seconds for which an observer without watches waits for a list of these kinds."""
 QUIET = 1.5
 """Seconds without any event after which the observer doubts its apiserver: Leases are renewed all the time."""
 PROBE_TIMEOUT = 0.5
@@ -92,6 +95,7 @@ class Observer:
         self._watchdog: asyncio.Task[None] | None = None
         self._last_event = 0.0
         self._newest_lease = 0
+        self._api_away_until = -inf
         self.subscriptions = Subscriptions()
         self._members: dict[str, Observer] = {}
         self.hub = self
@@ -200,7 +204,7 @@ class Observer:
         UsageError if that takes too long."""
         informer = self._informers.get(kind)
         if informer is None:
-            listed = await (await self.context.client()).list(kind)
+            listed = await self._list(kind)
             self.cache.track(kind, Scope())
             if revision_of(listed) < self.cache.last_sync_revision(kind):
                 self.cache.forget_revisions(kind)
@@ -214,6 +218,22 @@ class Observer:
             except TimeoutError:
                 text = f"no apiserver has listed {kind} objects within {SYNC_TIMEOUT:g} s"
                 raise UsageError(text, remedy="wait until an apiserver answers", status=1) from None
+
+    async def _list(self, kind: str) -> dict[str, Any]:
+        """Lists through the API. What faults aim at is read from the store's disks if no apiserver answers soon."""
+        client = await self.context.client()
+        if kind not in _AIMED_AT:
+            return await client.list(kind)
+        if self.context.world.time() >= self._api_away_until:
+            # A large cluster's list is slow without any fault, and its disks are slower.
+            patience = LIST_PATIENCE if self.context.spec.workers <= MANY_NODES else None
+            with suppress(StatusError, TimeoutError):
+                async with asyncio.timeout(patience):
+                    return await client.list(kind)
+            self._api_away_until = self.context.world.time() + LIST_PATIENCE  # one fault loads a kind several times
+        from capstan.execution.recording.stored_objects import list_from_disk  # few commands need this import
+
+        return await list_from_disk(self.context, kind) or await client.list(kind)
 
     def is_current(self) -> bool:
         """Whether the cache has its first lists, and everything that the run itself has written."""
