@@ -6,6 +6,7 @@ from dataclasses import replace
 from capstan.why.answer import Step
 from capstan.why.chain import Link, Part, derived, fault_link
 from capstan.why.differences import containers
+from capstan.why.differences.cut_off_pods import restart_from_caches, truth_of
 from capstan.why.differences.inquiry import Comparison, Inquiry
 from capstan.why.differences.manifest import (
     Place,
@@ -52,6 +53,9 @@ def compare_pod(inquiry: Inquiry, pod: Object) -> Comparison:
         return Comparison(state.text, [_failed(inquiry, pod, links)])
     if not views.pod_ready(pod):
         return Comparison(state.text, [_unready(inquiry, pod, links)])
+    if restart := _unreported_restart(inquiry, pod):
+        text = f"{name} runs on {views.pod_node(pod)} without the API, after a container was restarted"
+        return Comparison(text, [Part(_WANTS, "one with a restart that the API lacks", [restart], is_remark=True)])
     if belief := _belief(inquiry, pod):
         return Comparison(f"The API shows {name} as ready, but it is {belief.has}", [belief])
     if eviction := _coming_eviction(inquiry, pod):
@@ -110,7 +114,9 @@ def parts_of_pods(inquiry: Inquiry, pods: Iterable[Object]) -> list[Part]:
     parts = []
     for group in largest:
         losses = _replaced_by(inquiry, group[0])
-        parts += [replace(part, count=len(group), losses=losses) for part in inquiry.parts_of(group[:1])]
+        parts += [
+            replace(part, count=len(group), losses=[*part.losses, *losses]) for part in inquiry.parts_of(group[:1])
+        ]
     return parts
 
 
@@ -186,6 +192,10 @@ def _unready(inquiry: Inquiry, pod: Object, links: Sequence[Link]) -> Part:
     if inquiry.objects.lacks(node) and inquiry.causes.indexes.changes.named(node, inquiry.at) is None:
         return missing(inquiry, place, "spec.nodeName", node, has)
     if "awaits-kubelet" in waits:
+        if truth := truth_of(inquiry, pod):
+            return Part(_WANTS, has, [*links, *truth.links], losses=truth.restart)
+        return Part(_WANTS, has, links)
+    if "container-awaits-api" in waits:
         return Part(_WANTS, has, links)
     if "volume-attached-elsewhere" in waits and (use := next(claims_of(pod), None)):
         return _attached_elsewhere(inquiry, pod, use.claim, waits["volume-attached-elsewhere"].facts["node"], links)
@@ -238,6 +248,14 @@ def _without_volume(inquiry: Inquiry, pod: Object, message: str, links: Sequence
 # ── where the API is behind the truth ────────────────────────────────────────────────────────────────────────
 
 
+def _unreported_restart(inquiry: Inquiry, pod: Object) -> Link | None:
+    history = inquiry.causes.indexes.changes.named(subject(pod), inquiry.at)
+    readiness = history and history.last(inquiry.at, "ready")
+    if not readiness or views.is_mirror_pod(pod):
+        return None
+    return restart_from_caches(inquiry, pod, readiness.time)
+
+
 def _belief(inquiry: Inquiry, pod: Object) -> Part | None:
     """Returns why a pod that the API shows as ready is not, or may not be."""
     causes, at, name, node = inquiry.causes, inquiry.at, meta.name_of(pod), views.pod_node(pod)
@@ -250,6 +268,11 @@ def _belief(inquiry: Inquiry, pod: Object) -> Part | None:
     if restart is not None:
         since = max(since, restart.time)
     silent = causes.blocked(kubelet_of(node), at)
+    if found := truth_of(inquiry, pod):
+        step = Step(at, "apiserver", f"still shows {name} on {node} as ready", "stale-status", subject(pod), waits=True)
+        return Part(
+            _WANTS, found.has, [derived(step, found.links)], is_belief=True, losses=found.restart, context=silent
+        )
     if off := causes.indexes.processes.faults_on(node, since, at, "powered off"):
         has, truth = f"a pod that has ended with {node}", [fault_link(off[0]), *silent]
     elif silent:

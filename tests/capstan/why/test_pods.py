@@ -151,8 +151,13 @@ SAID = {
     "service-routed": "routed Service web to 1 ready endpoint",
 }
 NOT_PULLED = ContainerFacts(start_failure=StartFailure("ErrImagePull", "not found", 0.0))
+NOT_CACHED = ContainerFacts(start_failure=StartFailure("CreateContainerConfigError", "", 0.0, 1, "ConfigMap settings"))
 OUTSIDE_THE_RUN = {
     "pod-awaits-address": (PodFacts(), "has no free address for web"),
+    "container-awaits-api": (
+        PodFacts({"main": NOT_CACHED}, "127.9.1.1"),
+        "needs the API to start web, since it has no copy of ConfigMap settings",
+    ),
     "pod-awaits-image": (PodFacts({"main": NOT_PULLED}, "127.9.1.1"), "cannot pull the image nginx for web"),
 }
 SHORT_OF_CPU = {
