@@ -99,6 +99,7 @@ nav:
       - Faults and verdicts:
           - reference/faults.md
           - reference/machines.md
+          - reference/without-api.md
           - reference/resources.md
           - reference/runs.md
           - reference/data.md

@@ -5,7 +5,7 @@
 reports the disks in use; `eviction` ends pods when the node runs short.
 
 Pods come only from the API. So a kubelet that starts without it leaves the containers that it finds alone, and neither
-probes nor restarts them. `nodes/api_requests.py` lists what else depends on the API.
+probes nor restarts them. `cluster/client/node_requests.py` lists what else depends on the API.
 """
 
 import asyncio
@@ -105,8 +105,8 @@ async def run(host: Host, config: Config) -> None:
         await mine.wait_synced()
         _follow_pods(context, informers, pods, static_pods)
         await pods.remove_orphans()
-        await agent.wait_registered()
         group.create_task(evictions.run())
+        await agent.wait_registered()
         await context.disks.run()
 
 

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from random import Random
 
+from cluster.api import meta
 from cluster.base.backoff import Backoff
 from cluster.base.errors import StatusError
 from cluster.base.ticks import until_tick
@@ -89,7 +90,8 @@ class NodeLease:
                 await asyncio.sleep(next(delays))
 
     async def _create(self) -> bool:
-        await self._wait_registered()
+        if not meta.uid_of(self._context.node):
+            await self._wait_registered()
         owner = await self._find("Node")
         if owner is None:  # the Node was deleted, and the garbage collector would remove its Lease again
             return False

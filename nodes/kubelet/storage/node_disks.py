@@ -38,6 +38,8 @@ class NodeDisks:
     def __init__(self, host: Host, config: Config, client: Client, store: VolumeStore) -> None:
         self._host, self._config, self._client, self._store = host, config, client, store
         self.node: Object = {}
+        self._attached: set[str] = set()
+        """The attached disks by the watch of the Node. As in Kubernetes, no mount is tried before it has the disk."""
         self._held: dict[str, dict[str, str]] = {}
         """Pod to its PersistentVolumes, each with its name in the Node's status ("" if it needs no attaching)."""
         self._unknown: set[str] = set()
@@ -52,9 +54,18 @@ class NodeDisks:
         self._changed = asyncio.Event()
 
     def observe(self, node: Object | None) -> None:
-        if node is not None and (not self.node or meta.revision_of(node) > meta.revision_of(self.node)):
+        """Takes the Node from its watch."""
+        if node is None:
+            return
+        before, self._attached = self._attached, volumes_attached(node)
+        if before != self._attached:
+            self._notify()
+        self._take(node)
+
+    def _take(self, node: Object) -> None:
+        if not self.node or meta.revision_of(node) > meta.revision_of(self.node):
             before, self.node = self.node, node
-            if any(part(before) != part(node) for part in (volumes_attached, volumes_in_use, discarded_disks)):
+            if any(part(before) != part(node) for part in (volumes_in_use, discarded_disks)):
                 self._notify()
 
     def adopt(self, pod: str) -> None:
@@ -95,7 +106,7 @@ class NodeDisks:
         name = attachable_name(volume)
         if not name:
             return True
-        if not self._running or name not in volumes_attached(self.node):
+        if not self._running or name not in self._attached:
             return False
         node = await self._report()
         return name in volumes_attached(node) and name in volumes_in_use(node)
@@ -105,7 +116,7 @@ class NodeDisks:
         pause = _FIRST_LOOK
         with suppress(TimeoutError):
             async with asyncio.timeout(seconds):
-                while not (self._running and {*map(attachable_name, volumes)} <= volumes_attached(self.node)):
+                while not (self._running and {*map(attachable_name, volumes)} <= self._attached):
                     if self._config.timing.volume_poll:
                         await asyncio.sleep(pause)
                         pause *= 2
@@ -146,7 +157,7 @@ class NodeDisks:
                 if self._unanswered is not None:
                     await self._write(self._unanswered)
                 node = await self._client.get("Node", self._config.node)
-                self.observe(node)
+                self._take(node)
                 wanted = self._wanted(node)
                 if wanted == volumes_in_use(node):
                     return node
@@ -179,7 +190,7 @@ class NodeDisks:
             self._host.note("disk-erased", {"volume": name})
         rest = ",".join(name for name in discarded_disks(self.node) if name not in free)
         patch = {"metadata": {**_version(self.node), "annotations": {DISCARD: rest or None}}}
-        self.observe(await self._client.patch("Node", self._config.node, patch))
+        self._take(await self._client.patch("Node", self._config.node, patch))
 
 
 def _version(node: Object) -> Object:

@@ -90,7 +90,7 @@ class _Record:
     waiters: list[asyncio.Future[None]] = field(default_factory=list)
     lasting: bool = False
     """It is on the disk under `_EXITS` too."""
-    once: bool = False
+    is_start_kept: bool = False
     """It is on the disk under `_STARTS` too."""
     env: Mapping[str, str] | None = None
     """Its whole environment, for `exec`. After a restart of the kubelet only the manifest's part is left."""
@@ -190,7 +190,7 @@ class SimulatedRuntime:
             self._own_images |= {image} if program.manifest.own_image else set()
             end = record.life().ends_at
             record.lasting = name.startswith(_EXITS)
-            record.once = _STARTS + id in starts
+            record.is_start_kept = _STARTS + id in starts
             if name in starts:
                 record.ended = lost(self._container(record))
             elif record.lasting or (end is not None and end <= self._host.clock.now()):
@@ -244,9 +244,11 @@ class SimulatedRuntime:
                 if self._cpu:
                     add_to_cpu(self._cpu, spec)
                 self._records[spec.key] = known
-                known.once = spec.once
-                if spec.once and not replace_instantly(self._host.disk, _STARTS + spec.key.id, known.data()):
-                    await self._host.disk.replace(_STARTS + spec.key.id, known.data())
+                # The API may never have heard of a restart, and it still counts after a reboot.
+                known.is_start_kept = spec.once or spec.key.attempt > 0
+                name = _STARTS + spec.key.id
+                if known.is_start_kept and not replace_instantly(self._host.disk, name, known.data()):
+                    await self._host.disk.replace(name, known.data())
                 await self._save(known)
                 self._schedule_end(known)
                 if self._faults.pauses_of_machine():
@@ -427,7 +429,7 @@ class SimulatedRuntime:
             self._cancel_end(record)
             self._wake(record)
             await self._host.disk.remove(VOLATILE + key.id)
-            for name, is_there in ((_STARTS + key.id, record.once), (_EXITS + key.id, record.lasting)):
+            for name, is_there in ((_STARTS + key.id, record.is_start_kept), (_EXITS + key.id, record.lasting)):
                 if is_there and not replace_instantly(self._host.disk, name, None):
                     await self._host.disk.remove(name)
 

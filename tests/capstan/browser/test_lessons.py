@@ -108,6 +108,19 @@ def test_the_lesson_on_a_lost_node_says_what_is_so(stops):
     assert placed(next(states)) == [pod for pod in pods if pod[0] != "worker-1"]
 
 
+def test_the_lesson_on_nodes_without_a_quorum_says_what_is_so(stops):
+    """The page has what the API says. tests/scenarios/test_without_api.py sees which containers really run."""
+    seen = []
+    for state in stops("lesson-without-quorum"):
+        pods = having(state, "object/Pod/")
+        down = sorted(key for key, host in state.items() if key.startswith("host/store") and host["state"] == "down")
+        assert placed(state) == [("worker-0", "Running"), ("worker-1", "Running")]
+        assert (state["host/kubelet-0"]["state"], state["host/kubelet-1"]["state"]) == ("running", "running")
+        seen.append((len(down), [pod["containers"][0][3] for pod in pods], sorted(pod["name"] for pod in pods)))
+    names = seen[0][2]
+    assert seen == [(0, [0, 0], names), *[(2, [0, 0], names)] * 3, (0, [2, 2], names)]
+
+
 def test_the_lesson_on_a_daemonset_says_what_is_so(stops):
     nodes, pods = [], []
     for state in stops("lesson-daemonset"):

@@ -36,6 +36,10 @@ class FakeApi:
     def of(self, kind: str, key: str) -> Object:
         return self.objects[kind, key]
 
+    def watched(self) -> tuple[str, ...]:
+        """The kind of each open watch."""
+        return tuple(kind for kind, _, _ in self._watches)
+
     def versions(self, kind: str, since: int) -> list[Object]:
         return [obj for revision, _, obj in self._history if revision > since and obj["kind"] == kind]
 
@@ -120,6 +124,8 @@ class FakeApi:
             raise StatusError("Conflict", "uid")
         if patch.get("metadata", {}).get("resourceVersion") not in (None, old["metadata"]["resourceVersion"]):
             raise StatusError("Conflict", "resourceVersion")
+        if old["kind"] == "Event":
+            return self.put({**old, **patch})
         parts = ("status",) if verb == "patch-status" else ("spec", "metadata")
         changed = {part: {**old.get(part, {}), **patch[part]} for part in parts if part in patch}
         return self.put({**old, **changed})
