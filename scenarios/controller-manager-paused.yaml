@@ -5,8 +5,8 @@ teaches: |
   A garbage collection, a stopped virtual machine, a debugger: a process may stand still between deciding and writing. When it
   goes on, another one leads, and the first write of the old one is a decision about the past. Preconditions (resourceVersion,
   uid) and names that follow from the owner turn many such writes into conflicts. The pods of ReplicaSets and DaemonSets have
-  random names, so Capstan's manager also checks before each write that its time as the leader has not run out.
-  Kubernetes' own manager lacks that check, and so does Capstan's with the profile `kubernetes`.
+  random names, so nothing stops those: the woken manager creates pods beside its successor until its next renewal has failed,
+  and the successor deletes the surplus. Without `excusePauses`, the check one-holder-per-lease names these writes.
 cluster:
   profile: fast
   masters: 3
@@ -38,7 +38,7 @@ timeline:
   within: 60s
 tests: [lease-takeover]
 checks:
-- one-holder-per-lease
+- one-holder-per-lease: {excusePauses: true}
 - replicas-not-exceeded: {slack: 3s}
 - rollout-available: {slack: 3s}
 - created-once

@@ -37,6 +37,6 @@ tests: [lease-takeover]
 checks:
 - bound-once
 - no-overcommit
-- one-holder-per-lease
+- one-holder-per-lease: {excusePauses: true}
 - one-incarnation
 - faults-hit

@@ -9,7 +9,7 @@ from pathlib import Path
 import msgpack
 import pytest
 
-from capstan.backups import backup
+from capstan.backups import backup, backup_setup
 from capstan.connection.cluster_folder import load_spec, save_spec
 from capstan.course.labs import handout
 from capstan.course.labs.definition import load_lab, shipped_lab
@@ -20,9 +20,10 @@ from capstan.execution.recording import run_directory
 from capstan.gym import state as gym
 from capstan.gym.round import Round
 from capstan.lifecycle import boot, shutdown
+from capstan.lifecycle.options import timer_options
 from cluster.base.errors import UsageError
 from cluster.base.files.formats import check_format
-from cluster.config.spec import ClusterSpec
+from cluster.config.spec import PROFILES, ClusterSpec
 from cluster.proc.layout import Layout
 from nodes.runtime.programs.look_alike import StartError
 from nodes.runtime.programs.redis_file import NAME, KeyFile
@@ -194,3 +195,15 @@ def test_the_folder_of_a_student(tmp_path):
     restate(folder / "student.yaml", b"format: 2\n", b"")
     plain = read_submission(folder)
     assert (plain.lab, plain.error, plain.files.keys()) == (written.lab, "", written.files.keys())
+
+
+@pytest.mark.parametrize("profile", PROFILES)
+def test_a_cluster_and_a_backup_that_say_whether_they_are_lenient_open(profile, tmp_path):
+    spec = ClusterSpec(profile=profile, timing=PROFILES[profile])
+    data = asdict(spec)
+    del data["feature_gates"], data["timing"]["store_sync_tolerance"], data["timing"]["kubelet_restart_grace"]
+    data["timing"]["is_lenient"] = profile == "fast"
+    (tmp_path / "cluster.json").write_text(json.dumps(data))
+    assert load_spec(tmp_path) == spec
+    assert timer_options.of_stored(tmp_path, spec, profile, (), is_given=False)["timing"] == spec.timing
+    assert backup_setup.Setup.decode(json.dumps({"spec": data, "audit": None})).spec == spec

@@ -46,8 +46,10 @@ class Setup:
     def decode(cls, text: str) -> Setup:
         """Raises ValueError or UsageError for what this version cannot start."""
         data = json.loads(text)
-        audit = parse(cls, data, place="its cluster").audit
-        setup = cls(stored_spec(data["spec"], "its cluster"), _checked(audit))
+        if isinstance(data, dict) and "spec" in data:
+            data["spec"] = stored_spec(data["spec"], "its cluster")
+        setup = parse(cls, data, place="its cluster")
+        _checked(setup.audit)
         profiles_of(setup.spec.scheduler_config, "its scheduler's configuration")
         settings_of(setup.spec.kubelet, WORKER_CAPACITY)
         timers.read(setup.spec.timers.items())

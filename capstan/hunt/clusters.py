@@ -531,6 +531,8 @@ def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
     pods_end = built_in or bool(actions & _END_PODS)
     if not built_in and not any(map(_runs_without_probes, objects(stage, *edits.ROLLED_OUT, "ReplicaSet"))):
         checks.remove("ready-again")
+    if any(_may_pause(each, "scheduler") for each in walk(entries)):
+        checks.remove("no-overcommit")  # a woken scheduler binds beside its successor, and only the kubelet says no
     checks += ["crash-backoff"] if built_in or "restart" in actions else []
     checks += ["nodes-get-their-grace"] if stage["cluster.workers"] else []
     if built_in or stage.has("pinnedTo") or actions & _LOSE_NODES:
@@ -548,7 +550,7 @@ def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
     checks += ({name: {"within": patience}} for name in in_time)
     if objects(stage, "StatefulSet"):
         # On a stale cache the controller breaks these rules, as that of Kubernetes would.
-        slack = round(1 + sum(each["for"] for each in walk(entries) if _makes_stale(each)), 1)
+        slack = round(1 + sum(each.get("for", 0) for each in walk(entries) if _makes_stale(each)), 1)
         checks += ({name: {"slack": slack}} for name in ("statefulset-in-order", "statefulset-partition"))
     asks = any(each["type"] in ("http", "tcp") for each in stage.get("workloads", ()))
     if asks and stage.theme == _ALONE and stage["nemesis.lanes"] == 1 and not stage.has("timeline"):
@@ -561,8 +563,14 @@ def _runs_without_probes(workload: Mapping[str, Any]) -> bool:
 
 
 def _makes_stale(entry: Entry) -> bool:
+    if _may_pause(entry, "controller-manager"):
+        return True  # it wakes with the cache that it had, and goes on working
     action = action_of(entry)
     return (action == "api" and entry["api"]["way"] == "stale") or (action == "delay" and "kinds" in entry)
+
+
+def _may_pause(entry: Entry, component: str) -> bool:
+    return component in str(entry.get("pause", ""))
 
 
 def _scope(stage: Stage) -> Scope:

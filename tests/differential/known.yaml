@@ -63,7 +63,7 @@
 
 - what: alpha fields
   here: kept; `kubectl explain` says which have no effect
-  why: there are no feature gates
+  why: these features have no gate here
 
 - what: MutatingAdmissionPolicy
   here: an `applyConfiguration` may replace an atomic list
@@ -166,7 +166,7 @@
 - what: "`strategy` and `preferredHolder` of a Lease"
   minor: true
   here: stored
-  why: Kubernetes drops them unless a feature gate is on, and there are no feature gates
+  why: Kubernetes drops them unless a feature gate is on, and these have no gate here
   excuses:
     - {aspect: object, kind: Lease, place: ".*(strategy|preferredHolder)"}
 
