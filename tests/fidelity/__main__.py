@@ -40,7 +40,7 @@ def parse_arguments():
     add = parser.add_argument_group("the section `stories`").add_argument
     add("--drawn", type=int, default=20, metavar="N", help="the number of drawn stories (default: 20)")
     add("--written", action="store_true", help="takes the written stories in place of drawn ones")
-    add("--simulator-seed", type=int, default=0, metavar="N", help="draws the chance of our simulator (default: 0)")
+    add("--simulator-seeds", type=int, nargs="+", default=[0], metavar="N", help="each plays all stories (default: 0)")
     add = parser.add_argument_group("the sections `stories`, `daemons` and `cuts`").add_argument
     add("--only", nargs="+", default=[], metavar="NAME", help="only these, such as seed-1-07, quorum_long or cut-1-07")
     add("--jobs", type=int, default=1, metavar="N", help="clusters that run side by side (default: 1)")

@@ -6,7 +6,9 @@ else outside of the cluster's folder. The kernel's settings that are not per nam
 
 import asyncio
 import ctypes
+import json
 import os
+import re
 import shlex
 import shutil
 import signal
@@ -29,6 +31,7 @@ SETTINGS_OF_THE_KERNEL = {
 """A kubelet demands these values, and they would hold for the whole computer."""
 FRUGAL_GO = {"GOMAXPROCS": "1", "GOGC": "300"}
 """Dozens of Go programs share the processors. So they keep no spinning threads, and trade memory for collections."""
+_CRI = "io.kubernetes.cri"
 _NAMESPACES = ("--cgroup", "--net", "--mount", "--uts", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc")
 
 
@@ -77,6 +80,10 @@ class Machine:
         self._cgroups_v1 = {kind: parent / f"{cgroup.parent.name}-{name}" for kind, parent in parents.items()}
         self._process = None
         self._dropped = []
+
+    @property
+    def has_power(self):
+        return self._process is not None
 
     def power_on(self):
         for folder in (self.folder / "lib", self.folder / "log", self.cgroup):
@@ -239,9 +246,34 @@ class Machine:
         except OSError:
             return False
 
+    def containers(self):
+        """Yields the id, the pod's namespace and uid, and the pod's address of each container that runs.
+
+        The kernel and the files of runc tell that, so it needs neither the kubelet nor containerd."""
+        if not self.has_power:
+            return
+        bundles = Path(f"/proc/{self._process.pid}/root/run/containerd/io.containerd.runtime.v2.task/k8s.io")
+        for bundle in sorted(bundles.glob("*")):
+            with suppress(OSError, IndexError, json.JSONDecodeError):  # it is only starting, or has just ended
+                pid = (self.cgroup / bundle.name / "cgroup.procs").read_text().split()[0]
+                notes = json.loads((bundle / "config.json").read_text())["annotations"]
+                if notes[f"{_CRI}.container-type"] == "container":
+                    yield (
+                        bundle.name,
+                        notes[f"{_CRI}.sandbox-namespace"],
+                        notes[f"{_CRI}.sandbox-uid"],
+                        _address_of(pid),
+                    )
+
     def signal_container(self, id, number):
         for pid in (self.cgroup / id / "cgroup.procs").read_text().split():
             os.kill(int(pid), number)
+
+
+def _address_of(pid):
+    """Returns the address of a process's network namespace, or "" if it has only those of the loopback."""
+    own = re.findall(r"([\d.]+)\n +/32 host LOCAL", Path(f"/proc/{pid}/net/fib_trie").read_text())
+    return next((address for address in own if not address.startswith("127.")), "")
 
 
 def _enter(namespace):

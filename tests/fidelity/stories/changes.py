@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from cluster.api import meta, views
 from cluster.config.node_hosts import STATIC_PODS
+from tests.fidelity.stories import containers
 from tests.fidelity.stories.recorder import MIRROR
 from tests.fidelity.stories.run import ELECTED, Step
 
@@ -27,6 +28,8 @@ _REASONS = (
     *("RegisteredNode", "RemovingNode", "NodeNotSchedulable", "TaintManagerEviction", "Shutdown"),
 )
 """The Events that are compared. Those of an ordinary start or stop of a pod are compared in `orders.py`."""
+CONTAINER = "Container"
+"""The kind of the changes that are seen on a node itself. They have the name of the container's pod."""
 _CALM = 8.0
 """A Service has recovered if no request fails for so many seconds."""
 
@@ -66,7 +69,9 @@ def recording_of(log):
     def shifted(item):
         return item._replace(time=round(item.time - log.zero, 1))
 
-    timed = [*_Objects(log).changes(), *_of_service(log.service_answers)]
+    timed = [*_Objects(log).changes(), *_of_containers(log)]
+    for service in dict.fromkeys(name for _, name, _ in log.service_answers):
+        timed += _of_service(answer for answer in log.service_answers if answer[1] == service)
     timed += [Change(time, "watch", via, "ended", True) for time, via in log.watch_ends]
     within = sorted((change for change in timed if log.zero <= change.time <= log.end), key=lambda each: each.time)
     steps = [shifted(step._replace(lasted=round(step.lasted, 1))) for step in log.steps]
@@ -80,6 +85,18 @@ def _of_answer(answer):
         value = " ".join([value, *sorted(f"{meta.name_of(each)}={each['data']['value']}" for each in maps)])
     kind = "page" if request.verb == "page" else "call"
     return Change(round(answer.seconds, 1), kind, f"{request} via {answer.via} at {answer.moment}", request.verb, value)
+
+
+def _of_containers(log):
+    names, before = _names_of_pods(log), {}
+    for time, pods in containers.states(log.looks, log.zero):
+        for uid, state in pods.items():
+            for aspect, value in state.items():
+                old = before.get(uid, {}).get(aspect) or False
+                if value != old and (uid in names or time >= log.zero):
+                    # The API may have forgotten a pod whose container still runs.
+                    yield Change(time, CONTAINER, names.get(uid, "a deleted pod"), aspect, value, old)
+        before = pods
 
 
 def _of_service(answers):

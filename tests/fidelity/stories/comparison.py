@@ -7,11 +7,11 @@ is held against the real run that it is nearest to.
 
 from collections import defaultdict
 from functools import cache
-from itertools import pairwise
+from itertools import batched, pairwise
 from typing import NamedTuple
 
 from tests.fidelity.stories.calls import NO_ANSWER
-from tests.fidelity.stories.changes import Change
+from tests.fidelity.stories.changes import CONTAINER, Change
 
 SHARE = 0.25
 _CALLS = ("call", "page")
@@ -72,6 +72,33 @@ def grave_differences(ours, reals):
     own, *theirs = ({change[1:5] for change in run.changes if _is_grave(change)} for run in (ours, *reals))
     extra, lacking = own - set.union(*theirs), set.intersection(*theirs) - own
     return sorted([("only here", *each) for each in extra] + [("only on Kubernetes", *each) for each in lacking])
+
+
+def stray_containers(observations):
+    """Returns the containers that run or answer on one side and not on the other, or not at about the same time.
+
+    A Service stands for the containers behind it."""
+    differing = defaultdict(list)
+    for each in observations:
+        if each.difference not in ("", "order") and _is_about_serving(each.change):
+            differing[each.change.kind, each.change.name].append(each)
+    strays = (key for key, found in differing.items() if key[0] == CONTAINER or not _is_within_a_period(found))
+    return sorted(map(" ".join, strays))
+
+
+def _is_about_serving(change):
+    return change.kind == "Service" or (change.kind == CONTAINER and change.aspect != "starts")
+
+
+def _is_within_a_period(differing):
+    """A Service fails from when a node is found lost, and the phases of timers move that moment. So one side may
+    have a short stretch that the other lacks."""
+    if len(differing) % 2:
+        return False
+    return all(
+        first.difference == second.difference != "time" and second.change.time - first.change.time <= NODE_PERIOD
+        for first, second in batched(differing, 2, strict=True)
+    )
 
 
 def _is_grave(change):

@@ -43,6 +43,22 @@ class SlowDisk:
 
 
 @dataclass(frozen=True)
+class Crash:
+    """The program in the pod of `app` on this machine gets SIGKILL."""
+
+    machine: str
+    app: str
+
+
+@dataclass(frozen=True)
+class Hang:
+    """The program in the pod of `app` on this machine gets SIGSTOP, and hangs until its kubelet ends it."""
+
+    machine: str
+    app: str
+
+
+@dataclass(frozen=True)
 class Cut:
     senders: tuple
     receivers: tuple

@@ -10,12 +10,16 @@ from capstan.workloads.http_simulated import SimulatedNetwork
 from capstan.workloads.services import LINE
 from cluster.config.addresses import API_PORT, machine_ip
 from cluster.config.node_hosts import host_on
+from cluster.faults.container_rules import KillContainer, PauseContainer
+from cluster.faults.rules import POD
 from tests.fidelity.applications import ZONES
+from tests.fidelity.gates import AS_MEASURED
 from tests.fidelity.stories.calls import OverHttps, OverTheBus
 from tests.fidelity.stories.faults import (
     CONTROL_PLANE,
     MASTERS,
     WORKERS,
+    Crash,
     Cut,
     Kill,
     Pause,
@@ -23,12 +27,13 @@ from tests.fidelity.stories.faults import (
     Shutdown,
     SlowDisk,
 )
+from tests.fidelity.stories.noted_containers import NotedContainers, following_files, following_list
 from tests.fidelity.stories.run import perform
 
 
 def _shape(story):
     shape = {"masters": len(MASTERS), "workers": len(WORKERS), "zones": list(ZONES), "profile": "kubernetes"}
-    return shape | {"master_nodes": story.master_nodes, "kubelet": story.kubelet}
+    return shape | {"master_nodes": story.master_nodes, "kubelet": story.kubelet, "feature_gates": AS_MEASURED}
 
 
 def in_the_simulator(story, seed=0):
@@ -36,7 +41,8 @@ def in_the_simulator(story, seed=0):
         context = cluster._running.context
         client = await context.client()
         network = SimulatedNetwork(context, client.rpc.host)
-        return await perform(story, _World(cluster, OverTheBus(client), network, MASTERS + WORKERS))
+        noted = NotedContainers(following_list(await context.world.journal()))
+        return await perform(story, _World(cluster, OverTheBus(client), network, MASTERS + WORKERS, noted))
 
     # A sequence starts all workers of the real cluster at once, too.
     return AsyncCluster.simulate(main, seed=seed, timer_phases="shared", **_shape(story))
@@ -50,14 +56,17 @@ def on_processes(story):
             tls.load_cert_chain(pki / "admin.crt", pki / "admin.key")
             servers = {name: f"https://{machine_ip(spec.subnet, name)}:{API_PORT}" for name in CONTROL_PLANE}
             network = RealNetwork(spec.addresses, None, LINE)
-            return await perform(story, _World(cluster, OverHttps(servers, tls), network, CONTROL_PLANE + WORKERS))
+            noted = NotedContainers(following_files(cluster.folder / "journal"))
+            world = _World(cluster, OverHttps(servers, tls), network, CONTROL_PLANE + WORKERS, noted)
+            return await perform(story, world)
 
     return asyncio.run(main())
 
 
 class _World:
-    def __init__(self, cluster, api, network, machines):
+    def __init__(self, cluster, api, network, machines, noted):
         self.api = api
+        self._noted = noted
         self._cluster = cluster
         self._network = network
         self._machines = machines
@@ -90,6 +99,19 @@ class _World:
             case Cut(senders, receivers, one_way):
                 injection = self._cluster.partition(self._side(senders), self._side(receivers), oneWay=one_way)
         self._in_force[fault] = await injection
+        if isinstance(fault, PowerOff):
+            self._noted.power_off(fault.machine)
+
+    def containers(self):
+        return self._noted.running()
+
+    async def strike(self, fault, container, pod_name):
+        """Installs the rule itself, because an action would look its pod up in the API."""
+        world, pod = self._cluster._running.live.world, (f"{POD}default/{pod_name}",)
+        if isinstance(fault, Crash):
+            await world.heal(await world.fault(KillContainer(src=pod, keep_down=False)))
+        else:
+            await world.fault(PauseContainer(src=pod))
 
     def _side(self, machines):
         return ", ".join(name for name in machines if name in self._machines)

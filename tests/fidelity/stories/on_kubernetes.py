@@ -12,7 +12,8 @@ from tests.fidelity.images import build_images
 from tests.fidelity.kubernetes import Kubernetes
 from tests.fidelity.measuring import confined
 from tests.fidelity.stories.calls import OverHttps
-from tests.fidelity.stories.faults import MASTERS, Cut, Kill, Pause, PowerOff, Shutdown, SlowDisk
+from tests.fidelity.stories.containers import Container
+from tests.fidelity.stories.faults import MASTERS, Crash, Cut, Kill, Pause, PowerOff, Shutdown, SlowDisk
 from tests.fidelity.stories.run import perform
 
 
@@ -78,6 +79,18 @@ class World:
             case Cut():
                 await asyncio.gather(*(asyncio.to_thread(to.accept_from, source) for to, source in self._links(fault)))
 
+    def containers(self):
+        return [
+            Container(id, node, pod, address)
+            for node, machine in self._machines.items()
+            for id, namespace, pod, address in machine.containers()
+            if namespace == "default"
+        ]
+
+    async def strike(self, fault, container, pod_name):
+        number = signal.SIGKILL if isinstance(fault, Crash) else signal.SIGSTOP
+        self._machines[container.node].signal_container(container.id, number)
+
     def _links(self, cut):
         for name in cut.receivers:
             yield self._machines[name], self._cluster.addresses_of(cut.senders)
@@ -100,4 +113,6 @@ class World:
 
     async def request(self, site, address):
         machine = self._machines[site]
+        if not machine.has_power:
+            return False
         return await is_answered(machine.socket(), machine.address, address)

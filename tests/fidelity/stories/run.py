@@ -1,5 +1,5 @@
 """What a story can do. A world supplies `api`, `inject`, `heal`, `move_store_leader`, `start_workers`,
-`forget_back_offs` and `request`."""
+`forget_back_offs`, `request`, `containers` and `strike`."""
 
 import asyncio
 from collections.abc import Callable
@@ -11,6 +11,7 @@ from cluster.api import meta, views
 from tests.fidelity.api import PATIENCE, now, until
 from tests.fidelity.kubernetes import BALANCER, CONTROL_PLANE_ROLE
 from tests.fidelity.stories.calls import NO_ANSWER, Failed, Request
+from tests.fidelity.stories.containers import keep_looking
 from tests.fidelity.stories.faults import MASTERS, WORKERS, Kill, others
 from tests.fidelity.stories.recorder import Recorder
 
@@ -68,6 +69,7 @@ class Log:
     answers: list = field(default_factory=list)
     watch_ends: list = field(default_factory=list)
     service_answers: list = field(default_factory=list)
+    looks: list = field(default_factory=list)
     killed: set = field(default_factory=set)
     """The Kill faults that were in force at any time since `zero`."""
 
@@ -164,6 +166,14 @@ class Run:
             await self._world.heal(fault)
             self._log.steps.append(Step(now(), f"end of {fault}", now() - self._in_force.pop(fault)))
 
+    async def strike(self, fault):
+        """Crashes or hangs a container. It does nothing if that container does not run."""
+        pods = {meta.uid_of(pod): meta.name_of(pod) for pod in self.pods(fault.app, fault.machine)}
+        for container in self._world.containers():
+            if container.pod in pods:
+                await self._world.strike(fault, container, pods[container.pod])
+        self._log.steps.append(Step(now(), str(fault)))
+
     async def restart(self, machine, component):
         await self.inject(Kill(machine, component))
         await asyncio.sleep(2)
@@ -233,6 +243,9 @@ class Run:
             self._log.watch_ends.append((now(), via))
 
         self._background.append(asyncio.create_task(record()))
+
+    def observe_containers(self):
+        self._background.append(asyncio.create_task(keep_looking(self._world, self._log.looks)))
 
     async def keep_asking(self, service):
         address = (await self._insist(Request("get", "Service", service)))["spec"]["clusterIP"]

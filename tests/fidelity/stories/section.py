@@ -6,10 +6,11 @@ from collections import Counter, defaultdict
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from pathlib import Path
+from statistics import median
 from typing import NamedTuple
 
-from tests.fidelity.stories.changes import Recording, recording_of
-from tests.fidelity.stories.comparison import compare, grave_differences, on_common_ground
+from tests.fidelity.stories.changes import CONTAINER, Recording, recording_of
+from tests.fidelity.stories.comparison import compare, grave_differences, on_common_ground, stray_containers
 from tests.fidelity.stories.drawn import draw
 from tests.fidelity.stories.on_capstan import in_the_simulator, on_processes
 from tests.fidelity.stories.on_kubernetes import on_kubernetes
@@ -18,6 +19,8 @@ from tests.fidelity.stories.written import WRITTEN
 BAR = 0.96
 COMMON_BAR = 0.98
 """Of the observations on which the first two real runs agree, this share has to be ours too."""
+MEDIAN_BAR = 0.96
+"""With several seeds of the simulator, this share has to agree as their median."""
 _MEASURED = Path(__file__).parents[1] / "measured"
 
 
@@ -29,6 +32,12 @@ class Result(NamedTuple):
     @property
     def differences(self):
         return [each for each in self.observations if each.difference]
+
+    @property
+    def stray_containers(self):
+        """Earlier stories did not observe containers, and their Services say nothing about single ones."""
+        is_observed = any(each.change.kind == CONTAINER for each in self.observations)
+        return stray_containers(self.observations) if is_observed else []
 
 
 def judged(name, ours, reals):
@@ -97,20 +106,46 @@ def run_section(options):
             append(file, story.name, recording)
     if repeated := [judged(s.name, reals[s.name][-1], reals[s.name][:-1]) for s in stories if len(reals[s.name]) > 1]:
         _print_totals("the last real run against the earlier ones", repeated)
-    verdicts = []
-    for world in options.worlds:
-        runs = [(story.name, ours, reals[story.name]) for story, ours in _recordings(world, stories, options)]
-        if len(repeated) == len(stories):
-            _print_totals(f"{world}, in all", [judged(*run) for run in runs])
-            title = f"{world}, where two real runs agree"
-            verdicts.append(report(title, [judged_on_common_ground(*run) for run in runs], COMMON_BAR))
-        else:
-            verdicts.append(report(world, [judged(*run) for run in runs]))
+    verdicts = [_meets_the_bars(world, stories, reals, options) for world in options.worlds]
     return all(verdicts)
 
 
-def _recordings(world, stories, options):
-    record = partial(_record, world, options.logs, options.simulator_seed)
+def _meets_the_bars(world, stories, reals, options):
+    is_repeated = all(len(reals[story.name]) > 1 for story in stories)
+    judge, bar = (judged_on_common_ground, COMMON_BAR) if is_repeated else (judged, BAR)
+    seeds = options.simulator_seeds if world == "sim" else [0]
+    by_seed = {}
+    for seed in seeds:
+        title = f"{world} with the seed {seed}" if world == "sim" else world
+        runs = [(story.name, ours, reals[story.name]) for story, ours in _recordings(world, stories, options, seed)]
+        if is_repeated:
+            _print_totals(f"{title}, in all", [judged(*run) for run in runs])
+            title += ", where two real runs agree"
+        by_seed[seed] = [judge(*run) for run in runs]
+        is_met = report(title, by_seed[seed], bar)
+    return report_seeds(by_seed) if len(by_seed) > 1 else is_met
+
+
+def report_seeds(by_seed):
+    """Prints the counts, their median and their range. Returns whether the median meets its bar, and no container has
+    strayed under any seed."""
+    shares, strays = [], 0
+    print()
+    for seed, results in by_seed.items():
+        agreeing, total, _ = totals(results)
+        shares.append(agreeing / total)
+        strays += _count_strays(results)
+        print(_line_of_totals(f"seed {seed}", results))
+    print(f"The median is {median(shares):.1%}, and the range {min(shares):.1%} to {max(shares):.1%}.")
+    return median(shares) >= MEDIAN_BAR and not strays
+
+
+def _count_strays(results):
+    return sum(len(result.stray_containers) for result in results)
+
+
+def _recordings(world, stories, options, simulator_seed=0):
+    record = partial(_record, world, options.logs, simulator_seed)
     with ProcessPoolExecutor(options.jobs, multiprocessing.get_context("spawn")) as processes:
         yield from zip(stories, processes.map(record, stories), strict=True)
 
@@ -125,7 +160,8 @@ def _record(world, logs, simulator_seed, story):
     recording = recording_of(worlds[world]())
     if folder:
         folder.mkdir(parents=True, exist_ok=True)
-        (folder / f"{world}.txt").write_text(f"{recording}\n")
+        name = f"sim-{simulator_seed}" if world == "sim" else world
+        (folder / f"{name}.txt").write_text(f"{recording}\n")
     return recording
 
 
@@ -137,14 +173,21 @@ def report(world, results, bar=BAR):
             print(f"  {difference}")
         for difference in result.grave:
             print("  GRAVE", *difference)
+        for container in result.stray_containers:
+            print(f"  GRAVE {container} runs or answers on one side only")
     _print_totals(world, results)
     agreeing, total, grave = totals(results)
-    return agreeing >= bar * total and not grave
+    return agreeing >= bar * total and not grave and not _count_strays(results)
+
+
+def _line_of_totals(title, results):
+    agreeing, total, grave = totals(results)
+    agreement = f"{agreeing} of {total} observations agree ({agreeing / total:.1%})"
+    return f"{title}: {agreement}. Grave differences: {grave}. Containers on one side only: {_count_strays(results)}."
 
 
 def _print_totals(title, results):
-    agreeing, total, grave = totals(results)
-    print(f"\n{title}: {agreeing} of {total} observations agree ({agreeing / total:.1%}). Grave differences: {grave}.")
+    print(f"\n{_line_of_totals(title, results)}")
     kinds = Counter(each.change.kind for result in results for each in result.observations)
     wrong = Counter(each.change.kind for result in results for each in result.differences)
     print(", ".join(f"{kind} {count - wrong[kind]} of {count}" for kind, count in kinds.most_common()))

@@ -1,12 +1,16 @@
 """The comparison tells each kind of wrong reaction from a right one."""
 
+import hashlib
+from collections import Counter
+
 import pytest
 
 from tests.fidelity.stories import section
 from tests.fidelity.stories.changes import Change, Recording
-from tests.fidelity.stories.comparison import compare, grave_differences, on_common_ground
+from tests.fidelity.stories.comparison import compare, grave_differences, on_common_ground, stray_containers
+from tests.fidelity.stories.containers import Container, Look, states
 from tests.fidelity.stories.drawn import draw
-from tests.fidelity.stories.faults import Cut, Kill, Pause, PowerOff, SlowDisk
+from tests.fidelity.stories.faults import Crash, Cut, Hang, Kill, Pause, PowerOff, SlowDisk
 from tests.fidelity.stories.run import Step
 
 
@@ -96,3 +100,71 @@ def test_later_seeds_strike_the_whole_store_under_static_pods():
     assert slow.static_pods
     assert isinstance(slow.script.periods[0].fault, SlowDisk)
     assert len({period.machine for period in without_quorum.script.periods if period.start == 0}) == 2
+
+
+def container(time, aspect, value):
+    return Change(time, "Container", "web@worker-0#1", aspect, value, not value)
+
+
+def down(start, end, aspect="runs"):
+    return [container(start, aspect, False), container(end, aspect, True)]
+
+
+def failing(start, end):
+    return [Change(start, "Service", "web", "failing", True), Change(end, "Service", "web", "failing", False, True)]
+
+
+@pytest.mark.parametrize(
+    ("ours", "real", "strays"),
+    [
+        (down(10, 205), down(10, 11), ["Container web@worker-0#1"]),
+        ([], down(10, 16, "answers"), ["Container web@worker-0#1"]),
+        (down(10, 80), down(10, 30), ["Container web@worker-0#1"]),
+        (down(10, 11), [], []),
+        (down(10, 204), down(10, 240), []),
+        (failing(10, 60), [], ["Service web"]),
+        (failing(10, 19), [], []),
+        ([pod(10)], [], []),
+    ],
+)
+def test_a_container_that_serves_on_one_side_only_is_counted_by_itself(ours, real, strays):
+    assert stray_containers(compare(run(*ours), [run(*real)])) == strays
+
+
+def test_a_restart_between_two_looks_counts_as_a_start():
+    first, second = (Container(id, "worker-0", "uid", "10.0.0.1") for id in "ab")
+    looks = [Look(-1, {first: True}), Look(0, {second: False}), Look(1, {})]
+    seen = [tuple(pods["uid"].values()) for _, pods in states(looks, zero=0)]
+    assert seen == [(True, True, 0), (True, False, 1), (False, False, 1)]
+
+
+def test_several_seeds_are_judged_by_their_median_and_by_any_stray_container():
+    def result(differences, *further):
+        same = [pod(10, f"aspect-{number}") for number in range(100 - differences)]
+        extra = [pod(10, f"extra-{number}") for number in range(differences)]
+        return [section.judged("story", run(*same, *extra, *further), [run(*same)])]
+
+    assert section.report_seeds({0: result(30), 1: result(4), 2: result(0)})
+    assert not section.report_seeds({0: result(30), 1: result(5), 2: result(0)})
+    assert not section.report_seeds({0: result(0), 1: result(0), 2: result(0, *down(10, 90))})
+
+
+def test_the_stories_of_kept_runs_are_drawn_as_they_were():
+    stories = [story for seed in (1, 2, 7, 8, 10, 11, 40) for story in draw(seed, 20)]
+    drawn = [
+        (s.name, s.manager, s.store, s.scheduler, s.script.periods, s.script.places, s.script.rollout) for s in stories
+    ]
+    assert hashlib.md5(repr(drawn).encode(), usedforsecurity=False).hexdigest() == "8b10715f00cf7c5f9a1f987d1eb0d279"
+    assert not any(story.script.has_data_plane for story in stories)
+
+
+@pytest.mark.parametrize("drawn_from", range(12, 40))
+def test_twelve_new_stories_strike_the_workers_in_each_outage_and_slow_all_disks_twice(drawn_from):
+    scripts = [story.script for story in draw(drawn_from, 12)]
+    assert sum(sum(isinstance(each.fault, SlowDisk) for each in script.periods) == 3 for script in scripts) >= 2
+    outages = Counter()
+    for script in (script for script in scripts if script.strikes):
+        outages[sum(period.machine.startswith("master") for period in script.periods)] += 1
+        assert {type(strike.fault) for strike in script.strikes} == {Crash, Hang, Kill, PowerOff}
+        assert all(strike.start + strike.seconds < script.periods[0].end for strike in script.strikes)
+    assert outages == {0: 2, 2: 2, 3: 2}

@@ -4,10 +4,10 @@ import pytest
 
 from tests.fidelity.cells import RELEASE
 from tests.fidelity.stories import section
-from tests.fidelity.stories.changes import recording_of
+from tests.fidelity.stories.changes import CONTAINER, recording_of
 from tests.fidelity.stories.drawn import draw
 from tests.fidelity.stories.on_capstan import in_the_simulator
-from tests.fidelity.stories.written import WRITTEN
+from tests.fidelity.stories.written import OF_THE_DATA_PLANE, WRITTEN
 
 pytestmark = pytest.mark.timeout(1200)
 
@@ -16,12 +16,27 @@ def results_of(stories, seed=None):
     kept = section.load(section.file_of(RELEASE, seed))
     measured = [story for story in stories if story.name in kept]
     assert len(measured) == len(kept)
+    measured = [story for story in measured if story.name not in OF_THE_DATA_PLANE]  # they have a test of their own
     return [section.judged(each.name, recording_of(in_the_simulator(each)), kept[each.name]) for each in measured]
 
 
 @pytest.mark.slow
 def test_the_written_faults_meet_the_bars():
     assert section.report("sim", results_of(WRITTEN))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", OF_THE_DATA_PLANE)
+def test_struck_nodes_run_the_same_containers_as_real_ones_during_an_outage(name):
+    story = next(each for each in WRITTEN if each.name == name)
+    kept = section.load(section.file_of(RELEASE))[name]
+    result = section.judged(name, recording_of(in_the_simulator(story)), kept)
+    of_containers = [each for each in result.observations if each.change.kind == CONTAINER]
+    assert [str(each) for each in of_containers if each.difference] == []
+    assert (result.stray_containers, result.grave) == ([], [])
+    (healing,) = {round(step.time, -1) for step in kept[0].steps if step.lasted > 60}
+    starts = [each.ours for each in of_containers if each.ours.aspect == "starts"]
+    assert {change.name for change in starts if change.time < healing} == {"web@worker-0#1", "agent@worker-0#1"}
 
 
 @pytest.mark.slow

@@ -19,6 +19,29 @@ def config_map(name):
     return manifest("ConfigMap", name, data={"value": "old"})
 
 
+def settings():
+    """Returns the objects that a `configured` pod needs."""
+    secrets = (manifest("Secret", name, stringData={"value": "old"}) for name in ("variable", "file"))
+    return config_map("variable"), config_map("file"), *secrets
+
+
+def configured(spec):
+    """Adds a liveness probe to a pod, and a ConfigMap and a Secret as variables and as volumes."""
+    key = {"name": "variable", "key": "value"}
+    references = {"SETTING": {"configMapKeyRef": key}, "PASSWORD": {"secretKeyRef": key}}
+    volumes = [{"name": "settings", "configMap": {"name": "file"}}, {"name": "keys", "secret": {"secretName": "file"}}]
+    server = spec["containers"][0] | {
+        "env": [{"name": name, "valueFrom": reference} for name, reference in references.items()],
+        "volumeMounts": [{"name": volume["name"], "mountPath": f"/{volume['name']}"} for volume in volumes],
+        "livenessProbe": {"httpGet": {"path": "/", "port": 80}, "periodSeconds": 5},
+    }
+    return spec | {"containers": [server], "volumes": volumes}
+
+
+def service(name):
+    return manifest("Service", name, spec={"selector": {"app": name}, "ports": [{"port": 80}]})
+
+
 def tolerating(seconds, keys=_LOST):
     return [{"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": seconds} for key in keys]
 
@@ -59,8 +82,7 @@ def workload(kind, name, of_pods, **spec):
 
 def served(name, on, toleration=20):
     """Returns a Deployment and its Service."""
-    service = manifest("Service", name, spec={"selector": {"app": name}, "ports": [{"port": 80}]})
-    return workload("Deployment", name, pod_spec(on, toleration)), service
+    return workload("Deployment", name, pod_spec(on, toleration)), service(name)
 
 
 def one_of_each(on):

@@ -9,7 +9,9 @@ from tests.fidelity.stories.faults import (
     CONTROL_PLANE,
     MASTERS,
     WORKERS,
+    Crash,
     Cut,
+    Hang,
     Kill,
     Pause,
     PowerOff,
@@ -24,11 +26,14 @@ from tests.fidelity.stories.workloads import (
     HOSTNAME,
     NEW_VERSION,
     config_map,
+    configured,
     manifest,
     one_of_each,
     pod,
     pod_spec,
     served,
+    service,
+    settings,
     tolerating,
     workload,
 )
@@ -419,3 +424,49 @@ async def master_shutdown(run):
     await run.at(30)
     await run.heal(Shutdown(M1))
     await run.at(90)
+
+
+OF_THE_DATA_PLANE = ("strikes_while_cut_off", "strikes_without_quorum", "strikes_without_masters")
+
+
+async def _strike_the_workers(run, *outage):
+    """W0 has crashes and a hang. The kubelet of W1 restarts before the same happens there. W2 reboots."""
+    await run.create(*settings(), workload("DaemonSet", "agent", configured(pod_spec())))
+    for app, node in (("web", W0), ("shop", W1), ("blog", W2)):
+        await run.create(workload("Deployment", app, configured(pod_spec(node, 300))), service(app))
+        await run.keep_asking(app)
+    run.observe_containers()
+    await run.begin(7, rest=8)
+    await run.inject(*outage)
+    await run.at(5)
+    await run.strike(Crash(W0, "web"))
+    await run.strike(Hang(W0, "agent"))
+    await run.restart(W1, "kubelet")
+    await run.at(10)
+    await run.inject(PowerOff(W2))
+    await run.at(18)
+    await run.heal(PowerOff(W2))
+    await run.at(25)
+    await run.strike(Crash(W0, "web"))
+    await run.strike(Crash(W1, "shop"))
+    await run.strike(Hang(W1, "agent"))
+    await run.at(60)
+    await run.strike(Crash(W0, "web"))
+    await run.at(90)
+    await run.heal(*outage)
+    await run.at(185)
+
+
+@story
+async def strikes_while_cut_off(run):
+    await _strike_the_workers(run, Cut((W0, W1, W2), CONTROL_PLANE))
+
+
+@story_with(**_KUBEADM)
+async def strikes_without_quorum(run):
+    await _strike_the_workers(run, Kill(M1, "store"), PowerOff(M2))
+
+
+@story_with(**_KUBEADM)
+async def strikes_without_masters(run):
+    await _strike_the_workers(run, *map(PowerOff, MASTERS))
