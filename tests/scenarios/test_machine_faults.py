@@ -12,6 +12,8 @@ from capstan.checkers.registry import CHECKS, evaluate
 from capstan.execution.runner import simulate
 from capstan.scenario import reader
 from cluster.api import meta, views
+from cluster.config.spec import PROFILES
+from tests.fidelity.gates import AS_MEASURED
 
 ROLE = "node-role.kubernetes.io/control-plane"
 PERIODS = {"shutdownGracePeriod": "10s", "shutdownGracePeriodCriticalPods": "4s"}
@@ -206,31 +208,32 @@ def set_clock_back(cluster):
     return 1.5 * grace
 
 
-def test_a_clock_that_is_set_back_costs_the_node_as_in_kubernetes(seed):
+def test_a_clock_that_is_set_back_costs_the_node_as_in_kubernetes_1_34(seed):
     """The kubelet's next status update makes it ready again. That may be due at once, so polling could miss it."""
-    with Cluster.simulated(masters=1, workers=2, profile="kubernetes", seed=seed) as cluster:
+    with Cluster.simulated(masters=1, workers=2, profile="kubernetes", feature_gates=AS_MEASURED, seed=seed) as cluster:
         cluster.wait("node worker-0 is Unknown", within=set_clock_back(cluster))
         lost_at = cluster.time()
         cluster.wait("node worker-0 is Ready", within=cluster.spec.timing.node_status_update + 1)
         assert cluster.why("node/worker-0", at=lost_at).headline.endswith("because the clock of worker-0 was wrong.")
 
 
-def test_a_clock_that_is_set_back_costs_no_node_with_the_fast_profile(seed):
-    with Cluster.simulated(masters=1, workers=2, profile="fast", seed=seed) as cluster:
+@pytest.mark.parametrize("profile", PROFILES)
+def test_a_clock_that_is_set_back_costs_no_node_with_the_circuit_breaker(profile, seed):
+    with Cluster.simulated(masters=1, workers=2, profile=profile, seed=seed) as cluster:
         within = set_clock_back(cluster)
         with pytest.raises(AssertionError, match="node worker-0 is Unknown"):
             cluster.wait("node worker-0 is Unknown", within=within)
 
 
-@pytest.mark.parametrize(("profile", "misscheduled"), [("kubernetes", 0), ("fast", 1)])
-def test_a_noschedule_taint_does_not_wake_the_daemonset_controller_as_in_kubernetes(profile, misscheduled):
+@pytest.mark.parametrize("profile", PROFILES)
+def test_a_noschedule_taint_does_not_wake_the_daemonset_controller_as_in_kubernetes(profile):
     with Cluster.simulated(masters=1, workers=2, profile=profile) as cluster:
         cluster.apply(daemonset("agent"))
         cluster.sleep(5)
         taints = {"spec": {"taints": [{"key": "repair", "effect": "NoSchedule"}]}}
         cluster.strike({"patch": {"object": "node/worker-0", "patch": taints}})
         cluster.sleep(2)
-        assert cluster.get("DaemonSet", "agent")["status"].get("numberMisscheduled", 0) == misscheduled
+        assert cluster.get("DaemonSet", "agent")["status"].get("numberMisscheduled", 0) == 0
 
 
 def test_a_daemonset_counts_a_node_again_as_soon_as_it_loses_its_taint():
@@ -249,8 +252,8 @@ def test_a_daemonset_counts_a_node_again_as_soon_as_it_loses_its_taint():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("profile", "available"), [("kubernetes", 1), ("fast", 2)])
-def test_a_daemonset_waits_all_of_min_ready_seconds_again_as_in_kubernetes(profile, available):
+@pytest.mark.parametrize("profile", PROFILES)
+def test_a_daemonset_waits_all_of_min_ready_seconds_again_as_in_kubernetes(profile):
     with Cluster.simulated(masters=1, workers=2, profile=profile) as cluster:
         agent = daemonset("agent")
         agent["spec"]["minReadySeconds"] = 10
@@ -258,14 +261,14 @@ def test_a_daemonset_waits_all_of_min_ready_seconds_again_as_in_kubernetes(profi
         cluster.sleep(3)
         cluster.delete("Pod", meta.name_of(cluster.list("Pod")[0]))
         cluster.sleep(14)
-        assert cluster.get("DaemonSet", "agent")["status"]["numberAvailable"] == available
+        assert cluster.get("DaemonSet", "agent")["status"]["numberAvailable"] == 1
         cluster.sleep(6)
         assert cluster.get("DaemonSet", "agent")["status"]["numberAvailable"] == 2
 
 
-@pytest.mark.parametrize(("profile", "was_unready"), [("kubernetes", True), ("fast", False)])
-def test_a_restarted_kubelet_reports_a_probed_pod_as_unready_for_a_moment_as_in_kubernetes(profile, was_unready):
-    with Cluster.simulated(masters=1, workers=1, profile=profile) as cluster:
+@pytest.mark.parametrize(("gates", "was_unready"), [(AS_MEASURED, True), ({}, False)])
+def test_a_restarted_kubelet_reports_a_probed_pod_as_unready_for_a_moment_as_in_kubernetes_1_34(gates, was_unready):
+    with Cluster.simulated(masters=1, workers=1, feature_gates=gates) as cluster:
         start(cluster, pod("web", container={"readinessProbe": {"tcpSocket": {"port": 80}, "periodSeconds": 2}}))
         cluster.sleep(2)
         before = meta.condition(cluster.get("Pod", "web"), "Ready")
@@ -277,9 +280,9 @@ def test_a_restarted_kubelet_reports_a_probed_pod_as_unready_for_a_moment_as_in_
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("profile", "expected"), [("kubernetes", "Unknown"), ("fast", "True")])
-def test_a_manager_that_wakes_beside_its_successor_marks_a_healthy_node_as_in_kubernetes(profile, expected):
-    with Cluster.simulated(masters=2, workers=1, profile=profile) as cluster:
+@pytest.mark.parametrize(("gates", "expected"), [(AS_MEASURED, "Unknown"), ({}, "True")])
+def test_a_manager_that_wakes_beside_its_successor_marks_a_healthy_node_as_in_kubernetes_1_34(gates, expected):
+    with Cluster.simulated(masters=2, workers=1, profile="kubernetes", feature_gates=gates) as cluster:
         timing = cluster.spec.timing
         cluster.wait("lease kube-controller-manager is held")
 

@@ -211,7 +211,10 @@ def test_the_herd_meets_the_slow_apiservers_however_late_the_nodes_were_missed()
 
 
 def test_the_lost_master_need_not_have_the_leader_of_the_store() -> None:
-    run, verdict = play(load("master-lost"), 1003)
+    # The manager beside the store's leader nearly always wins the first election, so the store's leader moves on.
+    moving = files.parse("capstan: 1\ntimeline: [{moveLeader: {}}, {wait: 300ms}]\nchecks: [faults-hit]", "move.yaml")
+    scenario = load("master-lost")
+    run, verdict = play(replace(scenario, timeline=(*moving.timeline, *scenario.timeline)), 0)
     elected = [record[0] for record in run.records if record[4] == "decision" and record[5]["rule"] == "raft-won"]
     assert max(elected) < run.strikes[-1].since
     assert verdict.outcome == "holds", verdict.reason

@@ -41,7 +41,11 @@ def as_options(given: dict[str, Any]) -> list[str]:
 
 
 def scenario(given: dict[str, Any], **cluster: Any) -> Scenario:
-    document = {"capstan": 1, "cluster": {"timers": given, **cluster}, "checks": ["one-leader-per-term"]}
+    document = {
+        "capstan": 1,
+        "cluster": {"profile": "fast", "timers": given, **cluster},
+        "checks": ["one-leader-per-term"],
+    }
     return reader.read(json.dumps(document), "a.yaml")
 
 
