@@ -91,11 +91,12 @@ def intruder(rng: Random, worker: str) -> Object:
     return resource("Pod", f"intruder-{rng.randrange(10**6)}", pod["spec"], "v1")
 
 
-def with_pinned_pod(rng: Random, worker: str) -> Iterator[Object]:
+def with_pinned_pod(rng: Random, stage: Stage, worker: str) -> Iterator[Object]:
     """Yields a small application. The pod of `pinned` names its node, so each replacement meets the same taints."""
     yield _workload("DaemonSet", "agent")
     yield _workload("Deployment", "web", replicas=2)
-    tolerations = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": rng.choice((2, 3, 3, 3))}]
+    seconds = round(stage.scaled(rng.choice((2, 3, 3, 3))))
+    tolerations = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": seconds}]
     pods = template("pinned", nodeName=worker, tolerations=tolerations)
     yield _workload("Deployment", "pinned", replicas=1, template=pods)
 

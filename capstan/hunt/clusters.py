@@ -159,7 +159,8 @@ def _tainted(rng: Random, stage: Stage) -> list[Entry]:
     if not stage.has("pinnedTo"):
         return []
     worker, taint = stage["pinnedTo"], {"key": "repair", "effect": "NoExecute"}
-    return [_with_taints(worker, [taint]), {**_with_taints(worker, []), "at": round(rng.uniform(4, 12), 2)}]
+    seconds = stage.scaled(round(rng.uniform(4, 12), 2))
+    return [_with_taints(worker, [taint]), {**_with_taints(worker, []), "at": seconds}]
 
 
 def _with_taints(worker: str, taints: list[Entry]) -> Entry:
@@ -474,7 +475,7 @@ def _with_application(rng: Random, stage: Stage) -> dict[str, Any]:
 
 def _with_pinned_pod(rng: Random, stage: Stage) -> dict[str, Any]:
     [worker] = _worker(rng, stage)
-    workloads = list(applications.with_pinned_pod(rng, worker))
+    workloads = list(applications.with_pinned_pod(rng, stage, worker))
     untainted = {**_with_taints(worker, []), "mayMiss": True}  # a fault may have kept a move from removing its taint
     return {
         "pinnedTo": worker,

@@ -165,7 +165,10 @@ def test_real_processes_get_only_what_is_possible_there():
         ("nemesis: {without: [kil]}", "no fault or action 'kil'.*did you mean 'kill'"),
         ("nemesis: {lanes: 0}", "at least 1"),
         ("nemesis: {for: 2h}", "at most 60m"),
-        ("nemesis: {for: 1h, calm: 0s, themes: [rollouts]}", "over 2,000 faults.*a shorter `for`"),
+        (
+            "cluster: {profile: fast}\nnemesis: {for: 1h, calm: 0s, themes: [rollouts]}",
+            "over 2,000 faults.*a shorter `for`",
+        ),
         ("nemesis: {addChecks: false}", "nothing to check"),
         ("cluster: {profile: fast, workers: 2}\nnemesis: {federation: true}", "the members are drawn"),
         (
