@@ -17,7 +17,7 @@ from cluster.apiserver.arguments import Arguments
 from cluster.apiserver.audit.policy import AuditRecord
 from cluster.apiserver.auth.attributes import UserInfo
 from cluster.apiserver.auth.bus_users import user_of_host
-from cluster.apiserver.call import SHARE, Call
+from cluster.apiserver.call import MAX_MARGIN, SHARE, Call
 from cluster.apiserver.flowcontrol import too_many_requests, width_of_list
 from cluster.apiserver.pipeline import ApiRequest
 from cluster.apiserver.registry.reads import WatchSink
@@ -83,9 +83,12 @@ class BusRequest(ApiRequest[Any]):
     def decode(self) -> Call:
         message, now = self._message, asyncio.get_running_loop().time()
         timeout = message.deadline - now if message.deadline else self._server.config.timing.request_timeout
+        seconds = SHARE * timeout
+        if self._server.has_slow_disk:  # then many answers come in the last tenth, and decide who keeps a Lease
+            seconds = max(seconds, timeout - MAX_MARGIN)
         return Call(
             Arguments(message.body),
-            now + SHARE * timeout,
+            now + seconds,
             request=message,
             annotations=self.audit.annotations,
             verb=self._verb,

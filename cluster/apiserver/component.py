@@ -140,6 +140,7 @@ class Apiserver:
             host, storage, self.cache, self.cacher, self.admission, (self.ranges, config.trace), self.offload
         )
         self._endpoints = EndpointReconciler(storage, self.cache, self.verbs, config.advertise)
+        self._monitor.on_slow_disk = self._endpoints.note_slow_disk
         self.evictions = Evictions(host, self.cache, self.cacher, self.verbs)
         self.custom_kinds = CustomKinds(self.cache)
         converter = Converter(host, self.webhooks, self.offload, self.custom_kinds.kind)
@@ -254,6 +255,10 @@ class Apiserver:
 
     async def wait_until_ready(self) -> None:
         await self.pipeline.ready.wait()
+
+    @property
+    def has_slow_disk(self) -> bool:
+        return self._monitor.has_slow_disk
 
     async def check_store(self) -> None:
         if self.pipeline.ready.is_set():

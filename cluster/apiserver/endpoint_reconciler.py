@@ -7,7 +7,7 @@ after each renewal it writes the addresses of all such keys into the endpoints.
 import asyncio
 from contextlib import suppress
 from functools import partial
-from math import ceil
+from math import ceil, inf
 from typing import cast
 
 from cluster.api.kinds import KINDS
@@ -40,6 +40,9 @@ class EndpointReconciler:
         self._period = storage.connection.timing.endpoint_reconcile
         self._lease = 0
         self._has_left = False
+        self._former_lease_ends = -inf
+        """When the lease would end that Kubernetes would have left behind at our last renewal."""
+        self._ending: asyncio.Task[None] | None = None
 
     async def run(self) -> None:
         """Runs until this apiserver leaves."""
@@ -59,7 +62,22 @@ class EndpointReconciler:
                 if self._connection.has_slow_disk:
                     await self._live_addresses()  # Kubernetes reads its key before it deletes it
                 await self._connection.write(partial(self._store.lease_revoke, self._lease), 2 * self._period)
+                await self._wait_as_for_a_read()
                 await self._publish(await self._live_addresses())
+
+    def note_slow_disk(self) -> None:
+        """Ends a lease where the last renewal has saved one, because that costs a slow member a commit."""
+        loop = asyncio.get_running_loop()
+        ends, self._former_lease_ends = self._former_lease_ends, -inf
+        if ends > loop.time():
+            self._ending = loop.create_task(self._end_a_lease(ends - loop.time()))
+
+    async def _end_a_lease(self, after: float) -> None:
+        patience = self._patience()
+        with suppress(StatusError):
+            granting = self._store.lease_grant(ceil(LEASE_PERIODS * self._period), timeout=patience)
+            lease, _ = await asyncio.gather(granting, asyncio.sleep(after))
+            await self._store.lease_revoke(lease.id, timeout=patience)
 
     async def _reconcile(self) -> None:
         addresses = await self._live_addresses()
@@ -67,6 +85,7 @@ class EndpointReconciler:
         # disk shows the difference.
         if self._connection.has_slow_disk or self._address not in addresses or not await self._renew():
             await self._register()
+            await self._wait_as_for_a_read()
             addresses = await self._live_addresses()
         await self._publish(addresses)
 
@@ -76,8 +95,16 @@ class EndpointReconciler:
 
     async def _publish(self, addresses: list[str]) -> None:
         if addresses:
-            for wanted in service_endpoints(addresses):
-                await self._write(wanted)
+            endpoints, endpoint_slice = service_endpoints(addresses)
+            await self._write(endpoints)
+            await self._wait_as_for_a_read()
+            await self._write(endpoint_slice)
+
+    async def _wait_as_for_a_read(self) -> None:
+        """Kubernetes reads the Endpoints and their slice from the store, where we have them in the cache. With a slow
+        disk those reads decide how often a round comes, and so how many leases end."""
+        if self._connection.has_slow_disk:
+            await self._connection.read(self._store.revision, self._patience())
 
     async def _live_addresses(self) -> list[str]:
         # At the same tick all apiservers read, and each would cost the leader a round of messages.
@@ -96,6 +123,7 @@ class EndpointReconciler:
             if error.reason != "NotFound":
                 raise
             return False
+        self._former_lease_ends = asyncio.get_running_loop().time() + (LEASE_PERIODS - 1) * self._period
         return True
 
     async def _register(self) -> None:

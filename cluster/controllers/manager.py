@@ -55,6 +55,7 @@ from cluster.controllers.nodelifecycle import pods as nodelifecycle_pods
 from cluster.controllers.nodelifecycle import tainteviction
 from cluster.controllers.plan import DONE, Action, Create, Emit, Object, Plan
 from cluster.controllers.plan_executor import PlanExecutor, PlanFailed
+from cluster.controllers.startup import has_answered_promptly, require_healthy_apiserver
 from cluster.controllers.statefulset import controller as statefulset
 from cluster.controllers.volume import attachdetach, persistentvolume
 from cluster.controllers.volume import ephemeral as persistentvolume_ephemeral
@@ -159,6 +160,12 @@ async def serve(
     )
 
     async def work() -> None:
+        if exits and not has_answered_promptly(client, timing):
+            # As a task of the program, since the elector would free the Lease after an error of its work.
+            check = program.create_task(require_healthy_apiserver(host, client, timing))
+            await asyncio.wait((check,))
+            if check.cancelled() or check.exception():
+                await asyncio.Event().wait()  # the program is ending
         needed.set()
         informers.forget_failures()
         async with asyncio.TaskGroup() as group:
@@ -173,9 +180,9 @@ async def serve(
             for runner in runners:
                 group.create_task(runner.take_over(revision) if takeover else runner.lead(revision))
 
-    async with asyncio.TaskGroup() as group:
-        group.create_task(informers.run(of_leader) if config.warm_standby else informers.run_after(needed, of_leader))
-        group.create_task(elector.run_or_exit(work) if exits else elector.run(work))
+    async with asyncio.TaskGroup() as program:
+        program.create_task(informers.run(of_leader) if config.warm_standby else informers.run_after(needed, of_leader))
+        program.create_task(elector.run_or_exit(work) if exits else elector.run(work))
 
 
 @dataclass(frozen=True, slots=True)

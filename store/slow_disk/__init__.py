@@ -1,6 +1,10 @@
 """What a slow disk costs a client of etcd beyond the syncs of the log. It applies under the option `blocking_sync`."""
 
 FORWARD = "store.await-forwarding"
-"""The member answers [] when a request that reaches it now would have left for the leader."""
-READABLE = "store.await-readable"
-"""The member answers [revision] when its clients could read that revision."""
+"""The member answers when a request that reaches it now would have left for the leader."""
+READ_INDEX = "store.read-index-of"
+"""The leader answers [seconds] with the revision that was committed so many seconds ago."""
+APPLIED = "store.await-applied"
+"""The member answers [revision] when it would have applied that revision to its backend."""
+UNLOCKED = "store.await-unlocked"
+"""The member answers when no commit locks its backend."""

@@ -52,6 +52,8 @@ class MemberMonitor:
         """How often the member has fallen silent as the leader, and has come back without its leadership."""
         self.has_slow_disk = False
         """Whether the required member, or the only one, has said so at the last probe."""
+        self.on_slow_disk: Callable[[], None] | None = None
+        """Is called whenever `has_slow_disk` becomes true."""
         self._was_leader = False
         self._has_answered = False
         self._suspects_disk = False
@@ -169,8 +171,13 @@ class MemberMonitor:
         except StatusError:
             self.has_slow_disk = False
         else:
-            self.has_slow_disk = status.has_slow_disk
+            self._note_disk(is_slow=status.has_slow_disk)
         self._suspects_disk = False
+
+    def _note_disk(self, *, is_slow: bool) -> None:
+        was_slow, self.has_slow_disk = self.has_slow_disk, is_slow
+        if is_slow and not was_slow and self.on_slow_disk is not None:
+            self.on_slow_disk()
 
     async def _probe(self) -> None:
         before, asked = self.state, self._loop.time()
@@ -211,7 +218,7 @@ class MemberMonitor:
             self.deposed_while_paused += 1
         self._was_leader = status.role == "leader"
         self._has_answered, self._refusals = True, 0
-        self.has_slow_disk = status.has_slow_disk and bool(self.required)
+        self._note_disk(is_slow=status.has_slow_disk and bool(self.required))
         if status.awaits_retransmission:
             return MemberState.HEARS_LEADER
         needs_none = status.role == "replica"
