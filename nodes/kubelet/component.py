@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from cluster.api import quantity, views
 from cluster.bus.rpc import Rpc
 from cluster.client.client import Client
-from cluster.client.informer import InformerSet
+from cluster.client.informer import Informer, InformerSet
 from cluster.client.rate_limits import bucket_for
 from cluster.client.sharing import PartSharer
 from cluster.config.cluster_names import in_world
@@ -100,7 +100,7 @@ async def run(host: Host, config: Config) -> None:
         if config.service_links:
             context.cache.watch_services()
         group.create_task(agent.run())
-        await node.wait_synced()  # pods are admitted by the Node's labels and taints
+        await _wait_for_node(host, node, config)  # pods are admitted by the Node's labels and taints
         mine = informers.add("Pod", fields=f"spec.nodeName={config.node}")
         await mine.wait_synced()
         _follow_pods(context, informers, pods, static_pods)
@@ -108,6 +108,16 @@ async def run(host: Host, config: Config) -> None:
         group.create_task(evictions.run())
         await agent.wait_registered()
         await context.disks.run()
+
+
+async def _wait_for_node(host: Host, node: Informer, config: Config) -> None:
+    """Kubernetes' kubelet looks once a second whether it has its Node. So a node that returns is Ready a second before
+    it ends the pods that were evicted meanwhile. At a first start there are no such pods."""
+    loop = asyncio.get_running_loop()
+    began, period = loop.time(), config.timing.pleg_relist  # both are 1 s in Kubernetes
+    await node.wait_synced()
+    if period and host.boot > 1:
+        await asyncio.sleep(period - (loop.time() - began) % period)
 
 
 def _static_pods(context: KubeletContext) -> StaticPods:
