@@ -507,7 +507,7 @@ def _raft_pace(spec: ClusterSpec) -> dict[str, Any]:
         pace["patience"] = max(1, Timing().raft_election / timing.raft_election)
     if spec.blocks_for_syncs:
         pace["blocking_sync"] = True
-    if spec.blocks_for_syncs and "blocking_sync" not in spec.store_options:  # whoever asks for it wants all of it
+    if spec.blocks_for_syncs and "blocking_sync" not in spec.store_options:  # the option itself means each sync
         pace["sync_tolerance"] = timing.store_sync_tolerance
     if spec.masters > 1:
         pace["gather_period"] = timing.leader_renew
