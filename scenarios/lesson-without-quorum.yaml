@@ -50,7 +50,7 @@ timeline:
 - heal: reboot
 - wait: 3s
 - say:
-    text: The kubelets run again, but they cannot ask which pods are theirs, so no container runs. web is down, although the API has both pods as Running. Who starts them when the masters return?
+    text: The kubelets run again, but they cannot ask which pods are theirs, so no container runs. web is down, although the API has both pods as Running. Which component starts them when the masters return?
     ask: [The kubelets, "The controller manager, as new pods"]
     answer: The kubelets
 - wait: 100ms

@@ -102,7 +102,7 @@ NODE_REQUESTS = (
     _call("its Lease", "lease.get lease.create", {Work.NEW_LEASE}, frozenset({Work.HEARTBEATS})),
     NodeRequest(
         "kubelet",
-        "reviews of those who scrape it",
+        "reviews of its scrapers",
         ("tokenreview.create", "subjectaccessreview.create"),
         after_restart=frozenset({Work.SCRAPES}),
         is_cached=True,

@@ -3,7 +3,7 @@
 As in Kubernetes (pkg/kubelet/util/manager), each ConfigMap and Secret that a pod of the node refers to has a watch of
 its own. So a container restarts without the API. The copies are in memory only, and a new kubelet has none.
 
-A watch whose object nobody has read for five minutes is closed, and its copy no longer counts. Volumes and pull secrets
+A watch is closed after five minutes without a read, and its copy no longer counts. Volumes and pull secrets
 are read at each sync of their pod, but variables only at the start of a container. So a container that takes variables
 from a ConfigMap, and has run for longer than that, does need the API for its restart.
 """

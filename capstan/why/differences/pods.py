@@ -32,6 +32,7 @@ _TAINTS_OF_READINESS = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unre
 _MAX_GROUPS = 8
 """Pods that look alike form a group, and one of each of the largest groups is examined."""
 _WANTS, _UNREADY = "a ready pod", "one that is not ready"
+_WAITS_FOR_API = ("awaits-kubelet", "container-awaits-api")
 _ENDED_BY = {
     "DeadlineExceeded": ("spec.activeDeadlineSeconds", "{place.pod} may run only for {activeDeadlineSeconds} s"),
     "NodeAffinity": ("spec.nodeName", "{place} is pinned to {nodeName}, whose kubelet has rejected it ({message})"),
@@ -191,12 +192,8 @@ def _unready(inquiry: Inquiry, pod: Object, links: Sequence[Link]) -> Part:
     waits = {link.step.rule: link.step for link in links if link.step.waits}
     if inquiry.objects.lacks(node) and inquiry.causes.indexes.changes.named(node, inquiry.at) is None:
         return missing(inquiry, place, "spec.nodeName", node, has)
-    if "awaits-kubelet" in waits:
-        if truth := truth_of(inquiry, pod):
-            return Part(_WANTS, has, [*links, *truth.links], losses=truth.restart)
-        return Part(_WANTS, has, links)
-    if "container-awaits-api" in waits:
-        return Part(_WANTS, has, links)
+    if waits.keys() & _WAITS_FOR_API:
+        return _without_api(inquiry, pod, links)
     if "volume-attached-elsewhere" in waits and (use := next(claims_of(pod), None)):
         return _attached_elsewhere(inquiry, pod, use.claim, waits["volume-attached-elsewhere"].facts["node"], links)
     if "pod-awaits-volume" in waits:
@@ -212,6 +209,13 @@ def _unready(inquiry: Inquiry, pod: Object, links: Sequence[Link]) -> Part:
         return Part(_WANTS, has, links, root_at(inquiry, place, "spec.readinessGates", text))
     starting = Part(_WANTS, "one that is starting", links)
     return starting if waits else inquiry.pending(starting, kubelet_of(views.pod_node(pod)), pod)
+
+
+def _without_api(inquiry: Inquiry, pod: Object, links: Sequence[Link]) -> Part:
+    truth = truth_of(inquiry, pod)
+    if truth is None:
+        return Part(_WANTS, _UNREADY, links)
+    return Part(_WANTS, _UNREADY, [*links, *truth.links], losses=truth.restart)
 
 
 def _attached_elsewhere(inquiry: Inquiry, pod: Object, claim: str, holder: str, links: Sequence[Link]) -> Part:

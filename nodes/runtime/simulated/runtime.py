@@ -244,7 +244,7 @@ class SimulatedRuntime:
                 if self._cpu:
                     add_to_cpu(self._cpu, spec)
                 self._records[spec.key] = known
-                # The API may never have heard of a restart, and it still counts after a reboot.
+                # A restart counts after a reboot even if no status with it has reached the API.
                 known.is_start_kept = spec.once or spec.key.attempt > 0
                 name = _STARTS + spec.key.id
                 if known.is_start_kept and not replace_instantly(self._host.disk, name, known.data()):
