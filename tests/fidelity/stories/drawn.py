@@ -57,6 +57,8 @@ _TOLERATIONS = (0, 10, 300)
 _MIN_READY = 10
 _RECOVERY = 75
 """Seconds after the last fault. client-go's longest back-off is 60 s."""
+_HANG = 25
+"""Seconds in which a kubelet that has got its pods back restarts a container that hangs."""
 _APPS = ("web", "db", "work")
 _STRUCK_WORKERS = others(CLIENT, WORKERS)
 
@@ -87,7 +89,8 @@ class Script:
         for moment, action in sorted(self._actions(run), key=lambda pair: pair[0]):
             await run.at(moment)
             await action()
-        await run.at(max(period.end for period in self.periods) + _RECOVERY)
+        recovery = _RECOVERY + _HANG if self.strikes else _RECOVERY
+        await run.at(max(period.end for period in self.periods) + recovery)
 
     async def _install(self, run):
         """Kubernetes updates a DaemonSet's nodes in a random order, so all but the last are updated by hand."""
