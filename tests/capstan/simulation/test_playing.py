@@ -21,7 +21,6 @@ RAFT = Path(__file__).parents[2] / "algorithms" / "raft"
 TEXT = """
 capstan: 1
 seed: 3
-timerPhases: shared
 cluster: {only: hosts, add: {server: {run: hosts.py:run, count: 3}}}
 workload: {type: register, client: {hosts: server}}
 choices:
