@@ -5,11 +5,13 @@ import shutil
 from pathlib import Path
 
 import pytest
+import yaml
 
 import capstan
 from capstan.checkers.registry import CHECKS
 from capstan.cli.command_table import COMMANDS
 from capstan.cli.main import main
+from capstan.course.labs.scenarios.new_lab import files_of_new_lab
 from capstan.execution.recording import recorded_files
 from capstan.hunt.realizing import for_seed
 from capstan.runs.length import announce_length, length_of
@@ -166,6 +168,14 @@ def test_a_scenario_that_an_earlier_release_has_stored_keeps_fast(file):
     scenario = files.load(EARLIER / file, CHECKS)
     assert scenario.shape.profile == files.parse(scenario.text, "elsewhere.yaml").shape.profile == "fast"
     assert capstan.run(EARLIER / file).run.meta.profile == "fast"
+
+
+@pytest.mark.parametrize("cluster", [" {masters: 1, add: {n: n.py:run}}", "\n  masters: 1 # one\n  add: {n: n.py:run}"])
+def test_a_new_lab_states_the_profile_that_its_scenario_had(cluster):
+    Path("n.py").write_text("async def run(host):\n    pass\n")
+    Path("s.yaml").write_text(f"capstan: 1\ncluster:{cluster}\nchecks: [faults-hit]\n")
+    written = files_of_new_lab([Path("s.yaml")], [])["reference/s.yaml"]
+    assert yaml.safe_load(written)["cluster"] == {"profile": "kubernetes", "masters": 1, "add": {"n": "n.py:run"}}
 
 
 def test_a_run_from_before_the_phases_keeps_the_shared_ones():

@@ -82,8 +82,9 @@ def _stating_profile(text: str, scenario: Scenario) -> str:
     cluster = yaml_source.compose(text, scenario.place).fields()["cluster"].node
     assert isinstance(cluster, yaml.MappingNode)
     first = cluster.value[0][0].start_mark
-    separator = ", " if cluster.flow_style else "\n" + " " * first.column
     lines = text.split("\n")
+    has_braces = lines[cluster.start_mark.line][cluster.start_mark.column] == "{"
+    separator = ", " if has_braces else "\n" + " " * first.column
     before, after = lines[first.line][: first.column], lines[first.line][first.column :]
     lines[first.line] = f"{before}profile: {scenario.shape.profile}{separator}{after}"
     return "\n".join(lines)
