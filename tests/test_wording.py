@@ -26,6 +26,8 @@ ALLOWED: dict[str, str] = {
     ),
     'docs/contributing/testing.md: make fidelity SEED=7 ARGS="--sections stories --drawn 5"     '
     "# five sequences of faults on three masters": "the name of that section",
+    'docs/contributing/testing.md: make fidelity SEED=77 ARGS="--sections stories --drawn 12 --rounds 2 --keep '
+    '--worlds sim --simulator-seeds 0 1 2 3 4"': "the same name",
     # "path: text of the line that may stand": why
 }
 FOLDERS = (

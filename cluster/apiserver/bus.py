@@ -84,7 +84,7 @@ class BusRequest(ApiRequest[Any]):
         message, now = self._message, asyncio.get_running_loop().time()
         timeout = message.deadline - now if message.deadline else self._server.config.timing.request_timeout
         seconds = SHARE * timeout
-        if self._server.has_slow_disk:  # then many answers come in the last tenth, and decide who keeps a Lease
+        if self._server.has_slow_disk:  # then many answers come in the last tenth, and a Lease can depend on one
             seconds = max(seconds, timeout - MAX_MARGIN)
         return Call(
             Arguments(message.body),

@@ -137,7 +137,8 @@ class StatusManager:
     async def _patch(self) -> None:
         """Writes the status, or else learns of a newer version of the pod."""
         client, revision = self._context.client, self._revision
-        if client.failures.is_failing:
+        is_slow = client.servers.latency >= self._context.config.timing.store_health_timeout
+        if is_slow or client.failures.is_failing:
             # Kubernetes reads the pod before each write. That shows only when a slow store takes writes, and no reads.
             await client.get("Pod", self._name, self._namespace)
         status = _merged(self._status, self._written)

@@ -92,7 +92,11 @@ class Program:
         self._waiting = None
         container = self.pod["spec"]["containers"][0]
         target = ProbeTarget(key_of(self.pod, self._name, attempt), container, self._context.config.node_ip, now.mono)
-        probes = manifests.probes_of(self.pod, self._context.config.timing)
+        probes = dict(manifests.probes_of(self.pod, self._context.config.timing))
+        if is_adopted and (liveness := probes.get("liveness")):
+            # A kubelet that has just started draws the phase of a probe, so the masters do not stop theirs together.
+            phase = self._context.host.rng.uniform(0, liveness.period)
+            probes["liveness"] = replace(liveness, initial_delay=liveness.initial_delay + phase)
         self._prober = Prober(self._context, target, probes, self._probe_failed, self._take_health, probe=self._probe)
         self._prober.update()
         if is_adopted:

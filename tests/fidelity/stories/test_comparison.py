@@ -149,7 +149,7 @@ def test_several_seeds_are_judged_by_their_median_and_by_any_stray_container():
     assert not section.report_seeds({0: result(0), 1: result(0), 2: result(0, *down(10, 90))})
 
 
-def test_the_stories_of_kept_runs_are_drawn_as_they_were():
+def test_the_faults_of_kept_runs_are_drawn_as_they_were():
     stories = [story for seed in (1, 2, 7, 8, 10, 11, 40) for story in draw(seed, 20)]
     drawn = [
         (s.name, s.manager, s.store, s.scheduler, s.script.periods, s.script.places, s.script.rollout) for s in stories
@@ -159,7 +159,7 @@ def test_the_stories_of_kept_runs_are_drawn_as_they_were():
 
 
 @pytest.mark.parametrize("drawn_from", range(12, 40))
-def test_twelve_new_stories_strike_the_workers_in_each_outage_and_slow_all_disks_twice(drawn_from):
+def test_a_new_seed_strikes_the_workers_in_each_outage_and_slows_all_disks_twice(drawn_from):
     scripts = [story.script for story in draw(drawn_from, 12)]
     assert sum(sum(isinstance(each.fault, SlowDisk) for each in script.periods) == 3 for script in scripts) >= 2
     outages = Counter()
