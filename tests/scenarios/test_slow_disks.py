@@ -113,7 +113,7 @@ def test_an_apiserver_that_fails_its_probe_closes_its_port_and_is_killed_with_it
                 ask(cluster, "apiserver-0", lambda client: client.list("Node", resource_version="0"))
                 cluster.sleep(1)
 
-        with cluster.fault("disk", "store-0", way="slow", by="8s"):
+        with cluster.fault("disk", "store-0", way="slow", by="30s"):  # no probe can slip in between two commits
             with pytest.raises(StatusError, match="apiserver-0 is shutting down"):
                 list_nodes_for(150)
         cluster.sleep(60)
