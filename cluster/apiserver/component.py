@@ -97,7 +97,7 @@ class Apiserver:
         self._monitor = MemberMonitor(host, store, config.prefer if config.stacked else "", timing, failures)
         on_full = partial(record, host, Decision(QUOTA, STORE_FULL, waits=True))
         on_room = partial(record, host, Decision(QUOTA, STORE_HAS_ROOM))
-        slow_member = SlowMember(self.rpc, store, self._monitor.serving_member, timing)
+        slow_member = SlowMember(self.rpc, store, self._monitor.serving_member, timing.store_read_timeout)
         connection = StoreConnection(timing, self._monitor, on_full, on_room, slow_member)
         storage = ObjectStorage(store, load_encryption_keys(host, config.encryption), connection, host.unpack_shared)
         self._reencryption = Reencryption(storage, timing.request_timeout)

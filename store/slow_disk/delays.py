@@ -23,7 +23,7 @@ from cluster.base.errors import StatusError
 from cluster.bus.rpc import Request, Rpc
 from store.server.commands import ArraySchema
 from store.server.state_machine import StateMachine
-from store.slow_disk import APPLIED, FORWARD, READ_INDEX, RECEIVE, UNLOCKED
+from store.slow_disk import APPLIED, FORWARD, READ_INDEX, UNLOCKED
 
 BATCH_INTERVAL = 0.1
 """Seconds between a change and the commit of the backend (etcd: --backend-batch-interval)."""
@@ -77,7 +77,6 @@ class DiskDelays:
     def register(self, rpc: Rpc) -> None:
         rpc.serve(FORWARD, self._await_forwarding)
         rpc.serve(READ_INDEX, self._read_index)
-        rpc.serve(RECEIVE, self._await_receiving)
         rpc.serve(APPLIED, self._await_applied)
         rpc.serve(UNLOCKED, self._await_unlocked)
 
@@ -172,14 +171,12 @@ class DiskDelays:
         asked_at = self._loop.time() - request.body[0]
         return next((batch.before for batch in self._recent if batch.committed_at > asked_at), self._committed)
 
-    async def _await_receiving(self, request: Request) -> None:
-        await self._await_followers_sync()
-
     async def _await_applied(self, request: Request) -> None:
         _REVISION.check(request.body)
         (revision,) = request.body
         try:
             async with asyncio.timeout_at(request.deadline or None):
+                await self._await_followers_sync()  # only then does it take the leader's answer
                 while self._applied < revision:
                     await self._has_applied.wait()
         except TimeoutError:

@@ -11,23 +11,21 @@ from typing import Any, cast
 from cluster.apiserver.storage.coalesced_read import CoalescedRead
 from cluster.base.errors import StatusError
 from cluster.bus.rpc import Rpc
-from cluster.config.spec import Timing
 from cluster.world.host import Address
 from store.client.client import StoreClient
 from store.engines import KeySpace
 from store.mvcc.values import TxnResult
-from store.slow_disk import APPLIED, FORWARD, READ_INDEX, RECEIVE, UNLOCKED
+from store.slow_disk import APPLIED, FORWARD, READ_INDEX, UNLOCKED
 
 
 class SlowMember:
-    """Waits for the member that `member` names. Each step may take as long as a read, also without a caller."""
+    """Waits for the member that `member` names. Each step may take `longest` seconds, also without a caller."""
 
-    def __init__(self, rpc: Rpc, store: KeySpace, member: Callable[[], Address], timing: Timing) -> None:
+    def __init__(self, rpc: Rpc, store: KeySpace, member: Callable[[], Address], longest: float) -> None:
         self._rpc = rpc
         self._store = cast(StoreClient, store)  # only our own members report a slow disk
         self._member = member
-        self._longest = timing.store_read_timeout
-        self._round_timeout = timing.store_proposal_timeout
+        self._longest = longest
         self._read_index = CoalescedRead(self._confirm_read_index)
         self._writes: set[asyncio.Task[Any]] = set()
 
@@ -52,40 +50,23 @@ class SlowMember:
         return await self._await_until(write, asyncio.get_running_loop().time() + timeout)
 
     async def _await_readable(self) -> None:
-        is_confirmed = False
-        while not is_confirmed:  # etcd's client repeats a read whose round has timed out
-            is_confirmed = await self._read_index.read(self._longest)
+        await self._read_index.read(self._longest)
         await self._rpc.call(self._member(), UNLOCKED, [], timeout=self._longest)
 
-    async def _confirm_read_index(self, timeout: float) -> bool:
-        """A round ends when the member has applied its read index. Returns False if that index has not come in time.
-
-        A follower needs about three syncs to get it, so with syncs of 4 s it serves no read at all."""
-        try:
-            async with asyncio.timeout(self._round_timeout):
-                revision = await self._ask_for_read_index(timeout)
-        except TimeoutError:
-            return False
-        await self._rpc.call(self._member(), APPLIED, [revision], timeout=timeout)
-        return True
-
-    async def _ask_for_read_index(self, timeout: float) -> int:
-        """Returns the revision that was committed when the leader got the request."""
+    async def _confirm_read_index(self, timeout: float) -> None:
+        """The round ends when the member has applied what was committed when the leader got the request."""
         loop = asyncio.get_running_loop()
         await self._rpc.call(self._member(), FORWARD, [], timeout=timeout)
         forwarded_at = loop.time()
         await self._store.revision(timeout=timeout)
-        seconds = loop.time() - forwarded_at
-        revision: int = await self._store.router.call_leader(READ_INDEX, [seconds], timeout, write=False)
-        await self._rpc.call(self._member(), RECEIVE, [], timeout=timeout)
-        return revision
+        revision = await self._store.router.call_leader(READ_INDEX, [loop.time() - forwarded_at], timeout, write=False)
+        await self._rpc.call(self._member(), APPLIED, [revision], timeout=timeout)
 
     async def _write[T](self, request: Callable[..., Awaitable[T]]) -> T:
         await self._rpc.call(self._member(), FORWARD, [], timeout=self._longest)
         answer = await request(timeout=self._longest)
         revision = answer.revision if isinstance(answer, TxnResult) else 0
         try:
-            await self._rpc.call(self._member(), RECEIVE, [], timeout=self._longest)
             await self._rpc.call(self._member(), APPLIED, [revision], timeout=self._longest)
             if not (isinstance(answer, TxnResult) and answer.succeeded):  # it has no revision of its own to wait for
                 await self._rpc.call(self._member(), UNLOCKED, [], timeout=self._longest)
