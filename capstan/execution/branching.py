@@ -44,14 +44,17 @@ def simulate_branch(first: Scenario, checkpoint: Callable[[], Scenario]) -> Run:
     The world is not closed, so the process should end afterwards. Raises UsageError if a scenario begins otherwise."""
     world = SimWorld(first.seed, tolerate_exits=True)
     world.network.is_forkable = True
-    runner, warmed = Runner(world, first, first.seed), 0
+    runner = Runner(world, first, first.seed)
+    # The runner's own scenario has its default limits filled in, so it cannot be compared with the next.
+    current, warmed = first, 0
 
     def branch() -> None:
-        nonlocal warmed
+        nonlocal current, warmed
         scenario = world.outside_loop(checkpoint)
-        if scenario is not runner.scenario:
-            _check_alike(runner.scenario, scenario, warmed)
+        if scenario is not current:
+            _check_alike(current, scenario, warmed)
             runner.continue_as(scenario)
+            current = scenario
         warmed += 1
 
     runner.at_checkpoint = branch

@@ -337,6 +337,7 @@ STORE_OPTIONS = (
     "pre_vote",
     "check_quorum",
     "blocking_sync",
+    "sync_tolerance",
     "gather_period",
     "show",
     "paper",

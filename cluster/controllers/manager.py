@@ -227,7 +227,7 @@ class Runner:
         throttled = recorder if own.limit is None else EventThrottle(own.limit, recorder.event)
         executor = PlanExecutor(own, informers.cache, throttled)
         self._set_up(host, timing, controller, informers.cache, executor)
-        self._feature_gates = feature_gates or {}
+        self._feature_gates: FeatureGates = feature_gates or {}
         executor.on_write = self._decisions.wrote
         for kind in controller.kinds:
             informers.add(kind).on_change(partial(self._changed, kind))
@@ -236,7 +236,7 @@ class Runner:
         self.controller = controller
         self._host = host
         self._timing = timing
-        self._feature_gates: FeatureGates = {}
+        self._feature_gates = {}
         self._cache = cache
         self._executor = executor
         self._decisions = DecisionLog(host, controller.name)

@@ -125,7 +125,8 @@ def _pull_secret_sources(context: KubeletContext, pod: Object) -> list[Source]:
 
 async def _pull_secrets(context: KubeletContext, pod: Object) -> tuple[bytes, ...]:
     """Reads the pod's imagePullSecrets. One that is missing, or is not in the cache, only warns."""
-    wanted, found = _pull_secret_sources(context, pod), {}
+    wanted = _pull_secret_sources(context, pod)
+    found: dict[tuple[str, str], Object] = {}
     for source in wanted:
         with suppress(NotCached):
             found |= await context.cache.objects(pod, [source])

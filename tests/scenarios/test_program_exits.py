@@ -104,7 +104,7 @@ def test_a_program_that_keeps_exiting_is_in_its_back_off():
         for _ in range(5):
             cluster.wait(lambda: cluster.find("leader:scheduler") and container(cluster, name)["ready"], 20)
             cluster.sleep(1)
-            with cluster.pause("scheduler-0"):
+            with cluster.isolate("scheduler-0"):
                 cluster.sleep(1)
             cluster.sleep(1)
         status = container(cluster, name)
@@ -115,7 +115,7 @@ def test_a_program_that_keeps_exiting_is_in_its_back_off():
         assert log(cluster, name, previous=True).endswith("leader election lost\n")
         for answer in (cluster.why(f"pod/{name}", "kube-system"), cluster.why("scheduler-0")):
             assert {"program-exits", "container-backoff"} <= {step.rule for step in answer.steps}
-            assert "because scheduler-0 was paused" in answer.headline
+            assert "because scheduler-0 was cut off" in answer.headline
 
 
 @pytest.mark.slow

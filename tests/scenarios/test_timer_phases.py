@@ -129,9 +129,7 @@ def test_a_hung_container_meets_its_probe_in_any_phase():
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": {"containers": [container]}}
     cluster = {**SMALL["cluster"], "profile": "kubernetes", "objects": [pod]}
     timeline = [{"pause": "pod:web", "at": "1s"}, {"await": "not pod web is Ready"}]
-    scenario = read(
-        {**SMALL, "cluster": {"profile": "fast", **cluster}, "steadyState": ["pod web is Ready"], "timeline": timeline}
-    )
+    scenario = read({**SMALL, "cluster": cluster, "steadyState": ["pod web is Ready"], "timeline": timeline})
     times = [seconds_until_awaited(simulate(replace(scenario, awaits_recovery=False), seed)) for seed in range(40)]
     assert distance(times, uniform(1, 5)) < CRITICAL  # a probe waits 1 s for its answer
 

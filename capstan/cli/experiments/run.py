@@ -279,13 +279,18 @@ def load(file: str, flags: dict[str, Any]) -> tuple[Scenario, tuple[str | Path, 
     if notes:
         cluster_spec(changed, RunEnvironment())  # UsageError before anything is written
     notes += _unrepeatable(changed, flags)
-    if changed.shape.masters != scenario.shape.masters:
-        is_stated = scenario.shape.stated is None or "masters" in scenario.shape.stated
-        instead = f"and not the scenario's {scenario.shape.masters}" if is_stated else "as a lab's solution needs"
-        notes.append(f"this run has {changed.shape.masters} masters, {instead}")
+    notes += _other_masters(scenario, changed)
     for note in notes:
         print(printable(f"note: {note.strip()}"), file=sys.stderr)
     return at_start(with_own_images(changed)), (*words, *(word for lab in labs for word in ("--lab", Path(lab))))
+
+
+def _other_masters(scenario: Scenario, changed: Scenario) -> list[str]:
+    if changed.shape.masters == scenario.shape.masters:
+        return []
+    is_stated = scenario.shape.stated is None or "masters" in scenario.shape.stated
+    instead = f"and not the scenario's {scenario.shape.masters}" if is_stated else "as a lab's solution needs"
+    return [f"this run has {changed.shape.masters} masters, {instead}"]
 
 
 @contextmanager

@@ -73,5 +73,5 @@ def test_the_writer_and_the_schema_know_every_field():
 def test_a_mistake_has_its_place_and_a_remedy(controls, problem, remedy):
     with pytest.raises(UsageError, match=problem) as raised:
         load(FILE + controls)
-    assert raised.value.place == "scenario:11"
+    assert raised.value.place == "scenario:12"
     assert remedy in raised.value.remedy

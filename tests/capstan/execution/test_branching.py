@@ -15,13 +15,7 @@ APPLY = {"apply": {"object": [{"apiVersion": "v1", "kind": "ConfigMap", "metadat
 
 def scenario(**fields):
     cluster = {"masters": 1, "workers": 1, "profile": "kubernetes"}
-    plain = {
-        "capstan": 1,
-        "cluster": {"profile": "fast", **cluster},
-        "duration": 0.5,
-        "settle": 0,
-        "checks": ["faults-hit"],
-    }
+    plain = {"capstan": 1, "cluster": cluster, "duration": 0.5, "settle": 0, "checks": ["faults-hit"]}
     return reader.of_data(plain | fields, "test")
 
 

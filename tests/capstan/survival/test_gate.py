@@ -350,7 +350,7 @@ def test_workloads_that_can_affect_each_other_stay_in_one_part():
 WHOLE = """\
 survive: 1
 paths: [k8s]
-cluster: {profile: fast, zones: 2}
+cluster: {zones: 2}
 startTime: 20s
 workloads: {api: {startTime: 1m, secondReplica: true}, db: {secondReplica: false}}
 services:

@@ -241,7 +241,7 @@ def test_runs_without_a_measure_are_counted_and_shown(planted, capsys):
     assert main("run mine/s.yaml --vary settle=1s,500ms,2s --seeds 3 --measure m.<* --out x".split()) == 2
     lines = [" ".join(line.split()) for line in capsys.readouterr().out.splitlines()]
     assert lines[1:9] == [
-        "9 runs: 8 holds, 0 violated, 1 unknown",
+        "9 runs: 8 holds, 0 violated, 1 unknown (profile fast)",
         "",
         "MEASURE settle RUNS MEDIAN MIN MAX PREDICTED",
         "m.<t> 1s 3 1 0 4 0.5 to 7",

@@ -169,10 +169,10 @@ def test_every_entrance_names_the_place(tmp_path):
     with pytest.raises(UsageError, match=r"scheduler_config: extenders: this field"):
         options.from_keywords({"scheduler_config": configuration(extenders=[])})
     scenario = "capstan: 1\ntitle: t\nchecks: [bound-once]\ncluster:\n  profile: fast\n  scheduler: %s\n"
-    with pytest.raises(UsageError, match=r"s.yaml:5: cluster.scheduler: c.yaml:5: extenders: "):
+    with pytest.raises(UsageError, match=r"s.yaml:6: cluster.scheduler: c.yaml:5: extenders: "):
         reader.read(scenario % "c.yaml", "s.yaml", tmp_path)
     inline = "".join(f"\n    {line}" for line in file.read_text().splitlines())
-    with pytest.raises(UsageError, match=r"s.yaml:10: cluster.scheduler.extenders: "):
+    with pytest.raises(UsageError, match=r"s.yaml:11: cluster.scheduler.extenders: "):
         reader.read(scenario % inline, "s.yaml")
 
 

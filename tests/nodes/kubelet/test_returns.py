@@ -66,7 +66,7 @@ def test_a_reboot_ends_containers_with_255_and_gives_the_next_addresses():
         bench.api.delete_pod("default/gone")
         await asyncio.sleep(3)
         await reboot(bench)
-        await asyncio.sleep(0.5)
+        await asyncio.sleep(1.5)  # it gets its pods a second after its Node
         for name in ("web", "once"):
             ended = bench.state(name)["state"]["terminated"]
             assert (ended["exitCode"], ended["reason"], bench.status(name).get("podIP")) == (255, "Unknown", None)

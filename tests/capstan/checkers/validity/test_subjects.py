@@ -316,7 +316,7 @@ def test_every_line_of_a_verdict_names_its_subject():
     case = shop(fault("kill", "kubelet-0"), finals={"store": replicas})
     verdict = evaluate(case, [AVAILABLE, ManualCheckRequest("converged"), ManualCheckRequest("faults-hit")])
     first, *lines = summary(case, verdict).splitlines()
-    assert first.endswith("[application web] (profile fast)")
+    assert first.endswith("[application web]")
     assert gap_keys(verdict) == ("no-pod-touched", NO_DATA, "store-untouched")
     assert lines[2] == "No pod of the application was touched."
     of_checks = [line for line in lines if line.startswith("  ok")]

@@ -22,7 +22,7 @@ from tests.proc.secrets.marks import FILES, MARK, marks_in
 
 SCHEMA = schema(CHECKS)
 ITEM, ANY_KEY = 0, "east"
-WITH_FIXED_KEYS = {"capacity", "kubelet", "latency", "options", "replace", "scheduler", "syncTime"}
+WITH_FIXED_KEYS = {"featureGates", "capacity", "kubelet", "latency", "options", "replace", "scheduler", "syncTime"}
 """The schema leaves these mappings of `cluster` open, but the reader takes only the keys that it knows."""
 
 
