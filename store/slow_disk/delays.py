@@ -17,7 +17,7 @@ import asyncio
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from cluster.base.errors import StatusError
 from cluster.bus.rpc import Request, Rpc
@@ -45,6 +45,9 @@ class _Batch:
     before: int
     after: int
     lease_ends: int
+    grants: frozenset[int] = frozenset()
+    early_expiries: list[int] = field(default_factory=list)
+    """The times to live of those of its leases that have expired before the batch was applied."""
 
 
 class DiskDelays:
@@ -68,7 +71,8 @@ class DiskDelays:
         self._unlocked = asyncio.Event()
         self._committed = self._applied = machine.space.revision
         """The revision that Raft has reached, and the one that etcd's backend would have."""
-        self._leases: set[int] = set()
+        self._leases: dict[int, int] = {}
+        """The time to live of each lease, by its id."""
         self._unapplied: deque[_Batch] = deque()
         self._recent: deque[_Batch] = deque(maxlen=_REMEMBERED)
         self._backend: asyncio.Task[None] | None = None
@@ -105,19 +109,35 @@ class DiskDelays:
     def note_change(self) -> None:
         """The member has applied entries, or installed a snapshot."""
         before, self._committed = self._committed, self._machine.space.revision
-        if self._backend is None:
-            if not self._are_syncs_slow():
-                self._leases.clear()  # following them would cost every turn
-                self._apply(self._committed)
-                return
-            self._backend = self._loop.create_task(self._run_backend())
-        batch = _Batch(self._commit_time(), before, self._committed, self._count_lease_ends())
+        if self._backend is None and not self._are_syncs_slow():
+            self._leases.clear()  # following them would cost every turn
+            self._apply(self._committed)
+            return
+        known, self._leases = self._leases, {lease.id: lease.ttl for lease in self._machine.leases}
+        ends = sum(not self._postpone_expiry(id, ttl) for id, ttl in known.items() if id not in self._leases)
+        batch = _Batch(self._commit_time(), before, self._committed, ends, frozenset(self._leases.keys() - known))
         self._recent.append(batch)
+        self._hand_to_backend(batch)
+
+    def _hand_to_backend(self, batch: _Batch) -> None:
+        self._backend = self._backend or self._loop.create_task(self._run_backend())
         if self._is_locked or self._unapplied or batch.lease_ends:
             self._unapplied.append(batch)
         else:
             self._apply(batch.after)
         self._has_changes = True
+
+    def _postpone_expiry(self, id: int, ttl: int) -> bool:
+        """etcd counts a lease's time from when it applies the grant. Returns whether that is yet to come."""
+        for batch in self._unapplied:
+            if id in batch.grants and self._loop.time() - batch.committed_at >= ttl:
+                batch.early_expiries.append(ttl)
+                return True
+        return False
+
+    def _expire_late(self) -> None:
+        if self._are_syncs_slow():
+            self._hand_to_backend(_Batch(self._loop.time(), self._committed, self._committed, lease_ends=1))
 
     def _commit_time(self) -> float:
         """etcd's Raft counts acknowledgements during a sync too, and ours only after it. On average they have come in
@@ -125,10 +145,6 @@ class DiskDelays:
         began, ended = self._last_sync
         now = self._loop.time()
         return (began + ended) / 2 if now - ended < self._brief else now
-
-    def _count_lease_ends(self) -> int:
-        before, self._leases = self._leases, {lease.id for lease in self._machine.leases}
-        return len(before - self._leases)
 
     def _apply(self, revision: int) -> None:
         self._applied = revision
@@ -149,7 +165,10 @@ class DiskDelays:
         while self._unapplied:
             for _ in range(self._unapplied[0].lease_ends):
                 await self._commit()
-            self._apply(self._unapplied.popleft().after)
+            batch = self._unapplied.popleft()
+            self._apply(batch.after)
+            for ttl in batch.early_expiries:
+                self._loop.call_later(ttl, self._expire_late)
 
     async def _commit(self) -> None:
         if not self._are_syncs_slow():

@@ -13,7 +13,7 @@ from store.slow_disk.delays import DiskDelays
 class Member:
     def __init__(self, leases):
         self.machine = SimpleNamespace(space=SimpleNamespace(revision=1), leases=[])
-        self.machine.leases = [SimpleNamespace(id=number) for number in range(leases)]
+        self.machine.leases = [SimpleNamespace(id=number, ttl=15) for number in range(leases)]
         self.delays = DiskDelays(0.1, self.machine, lambda: None)
         self._handlers = {}
         self.delays.register(SimpleNamespace(serve=self._handlers.__setitem__))
@@ -75,6 +75,21 @@ def test_a_read_index_leaves_out_what_was_committed_later():
         return [await member.ask(READ_INDEX, seconds) for seconds in (0.0, 0.5, 1.2)]
 
     assert with_a_commit_under_way(main) == [4, 3, 2]
+
+
+def test_a_lease_does_not_expire_before_its_grant_is_applied():
+    async def main(member):
+        began = asyncio.get_running_loop().time()
+        member.commit(lease_ends=3)
+        member.machine.leases.append(SimpleNamespace(id=9, ttl=2))
+        member.commit()
+        await asyncio.sleep(3)
+        await member.ask(APPLIED, member.commit(lease_ends=1))
+        applied_at = asyncio.get_running_loop().time()
+        await asyncio.sleep(2.2)
+        return round(applied_at - began, 3), await member.seconds_until(UNLOCKED)
+
+    assert with_a_commit_under_way(main) == (7.5, 1.9)
 
 
 def test_the_commits_that_are_left_take_no_time_once_the_disk_has_recovered():
