@@ -47,7 +47,7 @@ _FIRST_KUBEADM_SEED = 3
 """From this seed on the masters are nodes, and runtimes fail. Earlier seeds keep their stories."""
 _FIRST_STATIC_SEED = 9
 """From this seed on the masters' programs are static pods, and every second story strikes the whole store."""
-_WITHOUT_DATA_PLANE = (*range(12), 40, 61873)
+_WITHOUT_DATA_PLANE = (*range(12), 40)
 """The stories of these seeds stay as they were when their real runs were kept."""
 _OF_THE_STORE = (28, 55, 110)
 """Seconds. The last is longer than an apiserver's liveness probe allows."""
