@@ -11,6 +11,7 @@ _VARIANT = (
     r"(?:latest|stable|mainline|alpine(?:3\.\d\d?)?|slim|perl|musl|glibc|uclibc|bullseye|bookworm|trixie|jammy|noble)"
 )
 _TAG = re.compile(rf"(?:v?(\d+(?:\.\d+){{0,2}})|{_VARIANT})(?:-{_VARIANT})*", re.ASCII)
+_ADDONS = ("kube_dns", "kube_ingress")
 LAST_PART = 99
 """The highest number in a part of a version that the range of an image leaves open."""
 
@@ -29,12 +30,11 @@ class BuiltinImage:
     newest: str
     about: str
     owns: tuple[str, ...] = ()
-    is_addon: bool = False
 
     @property
     def is_imitation(self) -> bool:
         """Whether its program plays the server of another project."""
-        return bool(self.port) and not self.is_addon
+        return bool(self.port) and self.program not in _ADDONS
 
     def has_tag(self, tag: str) -> bool:
         match = _TAG.fullmatch(tag)
@@ -62,10 +62,8 @@ CATALOGUE: Mapping[str, BuiltinImage] = {
     "postgres": BuiltinImage(
         "postgres", 5432, "9", "18", "PostgreSQL's protocol, SQLite's SQL; /var/lib/postgresql/data", _POSTGRES
     ),
-    "kube-dns": BuiltinImage("kube_dns", 53, "1", "1", "the name server of the cluster", is_addon=True),
-    "kube-ingress": BuiltinImage(
-        "kube_ingress", 80, "1", "1", "the controller for Ingresses and Gateways", is_addon=True
-    ),
+    "kube-dns": BuiltinImage("kube_dns", 53, "1", "1", "the name server of the cluster"),
+    "kube-ingress": BuiltinImage("kube_ingress", 80, "1", "1", "the controller for Ingresses and Gateways"),
     "hello-world": BuiltinImage("hello", 0, "1", "1", "prints a greeting and ends"),
     "busybox": BuiltinImage("", 0, "1.24", "1.38", _SHELL),
     "alpine": BuiltinImage("", 0, "3.1", "3.24", _SHELL),

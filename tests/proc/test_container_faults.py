@@ -9,6 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
+import yaml
 
 import capstan
 from capstan.checkers.validity.grounds import Grounds
@@ -231,7 +232,9 @@ def test_the_end_of_the_runner_or_of_the_tracer_leaves_no_fault(shell, cluster):
         "--out",
         "time.yaml",
     )
-    text = (shell.folder / "time.yaml").read_text() + "cluster: {profile: fast, masters: 1, workers: 1}\n"
+    converted = yaml.safe_load((shell.folder / "time.yaml").read_text())
+    converted["cluster"] |= {"masters": 1, "workers": 1}
+    text = yaml.safe_dump(converted)
     with App(shell, cluster, "mesh") as app:
         with shell.start("run", shell.file("time.yaml", text), "--cluster", "dev", "--no-report") as runner:
             until(lambda: in_force(shell) or (runner.poll() is not None and pytest.fail(runner.wait().text)))

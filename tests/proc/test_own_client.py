@@ -74,7 +74,6 @@ def start(shell, out, workloads, timeline, checks=("linearizable", "lost-writes"
     steady = {"conditions": ["endpoints db = 1", "pod client is Ready"], "within": "120s", "after": "120s"}
     scenario = {
         "capstan": 1,
-        "cluster": {"profile": "fast"},
         "workloads": workloads,
         "steadyState": steady,
         "timeline": timeline,

@@ -395,7 +395,7 @@ def test_a_fault_that_is_clicked_on_a_pod_shows_beside_it(tab, ui):
     ui.do("strike", text=json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "aim"}, "spec": spec}))
     tab.press("#view-workloads")
     tile = "[...document.querySelectorAll('button.pod')].find((button) => button.textContent.startsWith('aim'))"
-    tab.until(f"{tile}.textContent === 'aimRunning'")
+    tab.until(f"{tile}.textContent === 'aimRunning:Imitation'")
     for button, action in (("Pause", "pause"), ("Keep down", "kill")):
         tab.until(f"!{tile}.click()")
         tab.sees("dialog[open]", button)

@@ -54,13 +54,7 @@ def _entry_of(number, step):
 def _scenario(steps, masters):
     cluster = _shape(masters) | ({"addons": ["cloud"]} if _needs_cloud(steps) else {})
     timeline = [_entry_of(number, step) for number, step in enumerate(steps)]
-    data = {
-        "capstan": 1,
-        "cluster": {"profile": "fast", **cluster},
-        "timeline": timeline,
-        "settle": "0s",
-        "checks": ["faults-hit"],
-    }
+    data = {"capstan": 1, "cluster": cluster, "timeline": timeline, "settle": "0s", "checks": ["faults-hit"]}
     return files.parse(json.dumps(data), "worlds", Path.cwd(), CHECKS, ())
 
 

@@ -4,6 +4,7 @@ import re
 from collections import Counter
 
 from capstan.execution.context import OBSERVER
+from cluster.api.placeholders import IMITATION
 from cluster.faults.container_rules import KillContainer, PauseContainer, why_out_of_reach
 
 DRAWN_SUFFIX = re.compile(r"(?<=stress-worker-0)-.*")
@@ -15,6 +16,8 @@ NODE_AGENTS = ("kubelet", "kube-proxy")
 """A controller's Events follow a new leader's election, and so may come during a later case."""
 PERIODIC = ("NodeNotSchedulable", "NodeSchedulable")
 """A kubelet notices a cordon only if that is in force at one of its periodic reports."""
+OF_PROGRAMS = (IMITATION,)
+"""A simulated container runs no program, and so no imitation of one."""
 
 
 async def hosts_of(context):
@@ -73,7 +76,7 @@ class Viewer:
         for event in (await (await self._context.client()).list("Event"))["items"]:
             about, source = event["involvedObject"], event.get("source", {}).get("component")
             is_meant = about["kind"] == "Node" or about.get("uid") in uids
-            if is_meant and source in NODE_AGENTS and event["reason"] not in PERIODIC:
+            if is_meant and source in NODE_AGENTS and event["reason"] not in (*PERIODIC, *OF_PROGRAMS):
                 found[about["kind"], about["name"], event["reason"]] += event.get("count", 1)
         return found
 
