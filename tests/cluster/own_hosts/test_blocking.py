@@ -311,12 +311,13 @@ def test_a_simulated_cluster_goes_on_answering_also_after_it_has_forked(tmp_path
         done = subprocess.run(command(tmp_path, *words), capture_output=True, text=True, timeout=120)
         return done.stdout + done.stderr
 
-    write(tmp_path, program("await asyncio.sleep(70); queue.Queue().get()"))
+    write(tmp_path, program("await asyncio.sleep(200); queue.Queue().get()"))
     try:
         ask("up", "--world", "sim", "--only", "hosts", "--add", "node=node.py:run,count=2")
-        assert f"node.py:10: {WAITS}" in ask("time", "step", "80s")
-        ask("time", "back", "15s")  # a checkpoint goes on from here
-        assert f"node.py:10: {WAITS}" in ask("time", "step", "15s")
+        assert f"node.py:10: {WAITS}" in ask("time", "step", "210s")
+        # The time has run since `up`, so this goes back far enough for a busy machine. A checkpoint goes on from here.
+        ask("time", "back", "140s")
+        assert f"node.py:10: {WAITS}" in ask("time", "step", "140s")
         assert f"node.py:10: {WAITS}" in ask("status")
     finally:
         ask("down")

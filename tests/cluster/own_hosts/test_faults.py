@@ -151,7 +151,8 @@ def test_every_fault_of_hosts_links_disks_and_clocks_hits_them(tmp_path, world):
     assert of_hosts - FOR_A_MOMENT.keys() - AT_ONCE.keys() == of_pods_or_no_faults
     timeline = [{name: fields, "for": "0.5s", "blocking": True} for name, fields in FOR_A_MOMENT.items()]
     timeline += [{name: fields} for name, fields in AT_ONCE.items()]
-    result = run(tmp_path, BUSY, world=world, timeline=timeline, duration="11s", checks=["faults-hit"])
+    timeline.append({"wait": "2s"})  # the last fault needs a sync, however long the others have taken
+    result = run(tmp_path, BUSY, world=world, timeline=timeline, checks=["faults-hit"])
     assert result, result.reason
 
 
