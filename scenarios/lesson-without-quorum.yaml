@@ -49,6 +49,8 @@ timeline:
 - wait: 500ms
 - heal: reboot
 - wait: 3s
+- await: store has no leader
+  within: 100ms
 - say:
     text: The kubelets run again, but they cannot ask which pods are theirs, so no container runs. web is down, although the API has both pods as Running. Which component starts them when the masters return?
     ask: [The kubelets, "The controller manager, as new pods"]

@@ -239,7 +239,8 @@ class SweepDriver:
         plots = tuple(_masked_plot(plot, self._masked) for plot in self._plots)
         indexes = {each.point: index for index, each in enumerate(self._variants)}
         replay = None if self._folder is None else _Replay(self._folder, indexes, self.world, options.schedule)
-        profile = max(each.scenario.shape.other_profile for each in self._variants)
+        others = {variant.scenario.shape.other_profile for variant in self._variants}
+        profile = " and ".join(sorted(other or "kubernetes" for other in others)) if any(others) else ""
         not_run = self.total - self.ended
         return SweepData(title, self.world, axes, self._rows, options.measures, plots, replay, not_run, profile)
 

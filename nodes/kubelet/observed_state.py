@@ -198,13 +198,14 @@ def container_names(pod: Mapping[str, Any]) -> list[str]:
     return [c["name"] for part in ("initContainers", "containers", "ephemeralContainers") for c in spec.get(part) or ()]
 
 
-def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Instant) -> PodFacts:
+def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Instant, uptime: float = 0.0) -> PodFacts:
     """What a kubelet knows after a restart: from the runtime's containers, and for others from the status that it wrote
     before.
 
     A container that ran by its status and that the runtime does not know was lost with its machine's power: it has
-    ended with exit code 255 and the reason Unknown, and its pod has lost its address. As in Kubernetes, every back-off
-    begins anew."""
+    ended with exit code 255 and the reason Unknown, and its pod has lost its address. That end is dated when the
+    machine came back, which was `uptime` seconds ago. As in Kubernetes, every back-off begins anew."""
+    back_at = now.wall - uptime
     status = pod.get("status") or {}
     written = {
         entry["name"]: entry
@@ -221,7 +222,7 @@ def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Insta
             mine.pop()  # the runtime knows only that it was started, and the status knows more
         # After a power-off the runtime may know how an earlier incarnation ended, and nothing of the one that ran.
         current = bool(mine) and (mine[-1].state == "running" or mine[-1].key.attempt >= entry.get("restartCount", 0))
-        facts = _from_runtime(mine, entry, now) if current else _from_status(entry, now)
+        facts = _from_runtime(mine, entry, now, back_at) if current else _from_status(entry, now, back_at)
         if facts is not None:
             containers[name] = facts
             if not current or mine[-1].before_boot:
@@ -242,10 +243,10 @@ def recover_facts(pod: Mapping[str, Any], found: Sequence[Container], now: Insta
     )
 
 
-def _from_runtime(mine: Sequence[Container], entry: Mapping[str, Any], now: Instant) -> ContainerFacts:
+def _from_runtime(mine: Sequence[Container], entry: Mapping[str, Any], now: Instant, back_at: float) -> ContainerFacts:
     newest, last = mine[-1], None
-    if newest.reason == LOST_REASON:  # its end is dated when the machine is back
-        newest = replace(newest, finished_at=now.wall)
+    if newest.reason == LOST_REASON:
+        newest = replace(newest, finished_at=back_at)
     if entry.get("restartCount") == newest.key.attempt and "running" in (entry.get("state") or {}):
         # Only the status knows the end of an incarnation that was lost at an earlier reboot.
         last = _ended(newest.key.attempt - 1, (entry.get("lastState") or {}).get("terminated"), now)
@@ -257,7 +258,7 @@ def _from_runtime(mine: Sequence[Container], entry: Mapping[str, Any], now: Inst
     return facts
 
 
-def _from_status(entry: Mapping[str, Any], now: Instant) -> ContainerFacts | None:
+def _from_status(entry: Mapping[str, Any], now: Instant, back_at: float) -> ContainerFacts | None:
     state = entry.get("state") or {}
     attempt = int(entry.get("restartCount") or 0)
     last = _ended(attempt - 1, (entry.get("lastState") or {}).get("terminated"), now)
@@ -266,7 +267,7 @@ def _from_status(entry: Mapping[str, Any], now: Instant) -> ContainerFacts | Non
     elif state.get("running"):
         started = state["running"].get("startedAt")
         started_at = meta.parse_time(started) if started else now.wall
-        ended = Termination(attempt, LOST_EXIT_CODE, now.mono, started_at, now.wall, reason=LOST_REASON)
+        ended = Termination(attempt, LOST_EXIT_CODE, now.mono, started_at, max(back_at, started_at), reason=LOST_REASON)
     else:  # it waited for its first or its next incarnation
         ended = _ended(attempt, (entry.get("lastState") or {}).get("terminated"), now)
         last = None

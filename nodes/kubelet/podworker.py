@@ -61,7 +61,8 @@ class PodWorker:
         self.pod = pod
         self.uid = meta.uid_of(pod)
         self._on_removed = removed
-        self.facts: PodFacts = recover_facts(pod, found, context.instant())
+        now = context.instant()
+        self.facts: PodFacts = recover_facts(pod, found, now, uptime=now.mono - context.started_at)
         self._status: Object = {}
         self.log = DecisionLog(context.host, self)
         self._status_manager = StatusManager(context, pod, lambda: not self.facts.removed, self.log)

@@ -56,6 +56,19 @@ def test_in_the_lesson_a_crash_is_healed_at_once_and_a_reboot_only_with_the_quor
     assert [time > outage.until for time in started if time >= reboot.since] == [True, True]
 
 
+def test_a_container_that_a_reboot_has_ended_is_dated_at_the_boot_and_not_at_the_healing():
+    with capstan.Cluster.simulated(masters=1, workers=1) as cluster:
+        cluster.apply([pod("web")])
+        cluster.wait("pod web is Ready")
+        with cluster.poweroff("master-0"):
+            cluster.strike("restart: worker-0")
+            cluster.sleep(20)
+        cluster.wait(lambda: pod_restarts(cluster.get("pod", "web")) == 1)
+        (status,) = cluster.get("pod", "web")["status"]["containerStatuses"]
+        ended, started = status["lastState"]["terminated"]["finishedAt"], status["state"]["running"]["startedAt"]
+        assert meta.parse_time(started) - meta.parse_time(ended) >= 19
+
+
 # ── one kubelet ──────────────────────────────────────────────────────────────────────────────────────────────
 
 

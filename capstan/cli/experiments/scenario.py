@@ -104,6 +104,7 @@ def show_command(
 @click.argument("paths", nargs=-1, required=True, metavar="FILE...")
 def check_command(paths: tuple[str, ...]) -> int:
     """Check files for mistakes, and print one a line. Exit status 2 if there is any."""
+    from capstan.execution.context import SIM, cluster_spec
     from capstan.execution.recording import known_secrets
     from capstan.runs.requirements import with_own_images
 
@@ -111,6 +112,8 @@ def check_command(paths: tuple[str, ...]) -> int:
     for path in paths:
         try:
             scenario = with_own_images(files.load(path, CHECKS))
+            if scenario.shape.timers:
+                cluster_spec(scenario, SIM)  # it refuses the timers of parts that the cluster lacks
             if scenario.nemesis is not None:
                 from capstan.hunt.realizing import validate
 

@@ -39,7 +39,7 @@ from capstan.scenario.conditions.object_condition import looks_into_object
 from capstan.scenario.conditions.subjects import OF_ADDED_HOSTS
 from capstan.scenario.model import Condition, PodQuery
 from capstan.scenario.targets.target import parse
-from cluster.api.coordination.holder import holder_of
+from cluster.api.coordination.holder import holder_of, identity_of
 from cluster.api.coordination.holding_pods import leases_named
 from cluster.api.kinds import Kind
 from cluster.api.meta import condition as condition_of
@@ -375,7 +375,7 @@ class ConditionEvaluator:
                 if condition.predicate == "changed":
                     part.before["role", condition.name] = await part.resolver.resolve_one(condition.name)
                 elif condition.predicate == "changed hands":
-                    part.before["lease", condition.name] = holder_of(part.lease_object(condition.name))
+                    part.before["lease", condition.name] = identity_of(part.lease_object(condition.name))
 
     # ── objects ──────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -571,7 +571,7 @@ class ConditionEvaluator:
                 return None if lease is None else holder == c.value
             case "changed hands":
                 before = self.before.get(("lease", c.name))
-                return None if lease is None or before is None else holder not in ("", before)
+                return None if lease is None or before is None else identity_of(lease) not in ("", before)
         if lease is None:
             return False
         spec = spec_of(lease)

@@ -221,19 +221,21 @@ class Observer:
 
     async def _list(self, kind: str) -> dict[str, Any]:
         """Lists through the API. What faults aim at is read from the store's disks if no apiserver answers soon."""
-        client = await self.context.client()
-        if kind not in _AIMED_AT:
-            return await client.list(kind)
+        if kind not in _AIMED_AT or self.context.spec.only:
+            return await self._list_through_api(kind)
         if self.context.world.time() >= self._api_away_until:
             # A large cluster's list is slow without any fault, and its disks are slower.
             patience = LIST_PATIENCE if self.context.spec.workers <= MANY_NODES else None
-            with suppress(StatusError, TimeoutError):
+            with suppress(StatusError, TimeoutError, UsageError):  # a command gets no client while no apiserver runs
                 async with asyncio.timeout(patience):
-                    return await client.list(kind)
+                    return await self._list_through_api(kind)
             self._api_away_until = self.context.world.time() + LIST_PATIENCE  # one fault loads a kind several times
         from capstan.execution.recording.stored_objects import list_from_disk  # few commands need this import
 
-        return await list_from_disk(self.context, kind) or await client.list(kind)
+        return await list_from_disk(self.context, kind) or await self._list_through_api(kind)
+
+    async def _list_through_api(self, kind: str) -> dict[str, Any]:
+        return await (await self.context.client()).list(kind)
 
     def is_current(self) -> bool:
         """Whether the cache has its first lists, and everything that the run itself has written."""

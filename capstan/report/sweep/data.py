@@ -134,7 +134,7 @@ class SweepData:
     not_run: int = 0
     """So many of the runs were not made, because the sweep was stopped."""
     profile: str = ""
-    """The profile of some or all variants, if that is not `kubernetes`."""
+    """The profiles of the variants, in words, unless all have `kubernetes`."""
 
     @cached_property
     def census(self) -> Census:

@@ -157,7 +157,7 @@ SUBJECTS: Mapping[str, Subject] = {
             "is held": Predicate("it has a holder and has not expired", "", "lease kube-scheduler is held"),
             "is held by": Predicate("that host holds it", "word", "lease kube-scheduler is held by scheduler-1"),
             "changed hands": Predicate(
-                "its holder has changed since the last fault began, or else since the timeline's start",
+                "another process has taken it since the last fault began, or else since the timeline's start",
                 "",
                 "lease kube-scheduler changed hands",
             ),

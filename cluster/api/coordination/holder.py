@@ -8,8 +8,13 @@ _COMPONENTS = "scheduler|controller-manager|cloud-controller-manager|federation-
 _OF_A_COMPONENT = re.compile(rf"((?:{_COMPONENTS})-\d+)_[0-9a-f-]{{36}}")
 
 
+def identity_of(lease: Mapping[str, Any] | None) -> str:
+    """Returns the holderIdentity, or "". Each process of a component has one of its own."""
+    return str(((lease or {}).get("spec") or {}).get("holderIdentity") or "")
+
+
 def holder_of(lease: Mapping[str, Any] | None) -> str:
     """Returns the holder's identity, or "". A component adds a UUID to its host's name, which is cut."""
-    identity = str(((lease or {}).get("spec") or {}).get("holderIdentity") or "")
+    identity = identity_of(lease)
     found = _OF_A_COMPONENT.fullmatch(identity)
     return found[1] if found else identity

@@ -1,4 +1,4 @@
-"""A link has the digest of all records, so these fail when a component begins to note more than it did."""
+"""A link of an earlier release opens at its moment. It has the digest of all records, and so says that they differ."""
 
 import pytest
 
@@ -22,14 +22,16 @@ FROM_PYTHON_3_11 = (
 """The release 0a70b155 made it under Python 3.11, of the story 4 in stories.py."""
 
 
-def test_an_earlier_link_in_which_a_proxy_recovers_leads_to_the_same_state(tmp_path):
+@pytest.mark.parametrize("link", [TWO_HEALED_CUTS, FROM_PYTHON_3_11], ids=["healed cuts", "older Python"])
+def test_an_earlier_link_opens_and_says_that_it_leads_elsewhere(tmp_path, link):
+    with opened(tmp_path) as tab:
+        tab.ask("open", text=link)
+        assert tab.time()["time"] == pytest.approx(read_link(link).time)
+        assert tab.time()["digest"] != read_link(link).digest
+        assert tab.state["warning"]
+
+
+def test_a_proxy_has_recovered_in_an_earlier_link(tmp_path):
     with opened(tmp_path) as tab:
         tab.ask("open", text=TWO_HEALED_CUTS)
-        assert tab.time()["digest"] == read_link(TWO_HEALED_CUTS).digest
         assert "cannot do its work" not in tab.type("why proxy-0")
-
-
-def test_a_link_that_an_older_python_has_made_leads_to_the_same_state(tmp_path):
-    with opened(tmp_path) as tab:
-        tab.ask("open", text=FROM_PYTHON_3_11)
-        assert (tab.time()["digest"], tab.state["warning"]) == (read_link(FROM_PYTHON_3_11).digest, "")

@@ -81,12 +81,11 @@ def test_one_undo_takes_back_one_command_or_click_and_no_file(tab):
     assert tab.state["files"] == {"kept.yaml": "mine"}
 
 
-def test_a_link_of_an_earlier_release_leads_to_the_same_state(tab):
-    tab.ask("open", text=EARLIER_LINK_BEFORE_AN_EXIT)
-    assert tab.time()["digest"] == read_link(EARLIER_LINK_BEFORE_AN_EXIT).digest
-
-
-@pytest.mark.parametrize("link", [EARLIER_LINK, EARLIER_LINK_WITHOUT_CLIENTS], ids=["other pace", "a leader exits"])
+@pytest.mark.parametrize(
+    "link",
+    [EARLIER_LINK, EARLIER_LINK_WITHOUT_CLIENTS, EARLIER_LINK_BEFORE_AN_EXIT],
+    ids=["other pace", "a leader exits", "before an exit"],
+)
 def test_a_link_of_an_earlier_release_that_plays_otherwise_today_opens_with_a_warning(tab, link):
     tab.ask("open", text=link)
     assert tab.time()["time"] == pytest.approx(read_link(link).time)

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from capstan.backups.backup_setup import Setup
+from capstan.cli.main import main
 from capstan.connection.cluster_folder import SPEC, SPEC_COPY, load_spec, save_spec
 from capstan.execution.cluster_setup import check_supported
 from capstan.execution.context import SIM, cluster_spec
@@ -205,6 +206,11 @@ def test_a_scenario_with_a_timer_of_a_missing_part_does_not_run() -> None:
     assert (
         cluster_spec(scenario({"control-plane-probe-period": 3}, masterNodes=True), SIM).timing.control_plane_probe == 3
     )
+
+
+def test_a_check_of_the_file_refuses_it_too(tmp_path: Path) -> None:
+    (tmp_path / "a.yaml").write_text(scenario({"control-plane-probe-period": "3s"}).text)
+    assert main(["scenario", "check", str(tmp_path / "a.yaml")]) == 2
 
 
 def test_a_stored_cluster_keeps_the_timer_of_a_part_that_is_left_out(tmp_path: Path) -> None:

@@ -54,7 +54,7 @@ def test_only_new_containers_end_a_wait_for_readiness(fault):
 
 
 def test_pods_that_are_not_back_in_time_violate_the_steady_state():
-    _, verdict = play("{poweroff: worker-0}", after="1s")
+    _, verdict = play("{poweroff: worker-0}", after="2s")  # the kubelet has its pods after one second
     assert verdict.reason.startswith(
         "steady-state: steady state again: pods app=nginx ready = 3 (the count was 0) did not"
     )

@@ -237,6 +237,11 @@ def planted(monkeypatch):
     monkeypatch.setattr(sweeps, "simulate_each", simulate_each)
 
 
+def test_a_sweep_over_profiles_names_both(planted, capsys):
+    main("run mine/s.yaml --vary cluster.profile=fast,kubernetes --seeds 1 --out x".split())
+    assert capsys.readouterr().out.splitlines()[1].endswith("(profile fast and kubernetes)")
+
+
 def test_runs_without_a_measure_are_counted_and_shown(planted, capsys):
     assert main("run mine/s.yaml --vary settle=1s,500ms,2s --seeds 3 --measure m.<* --out x".split()) == 2
     lines = [" ".join(line.split()) for line in capsys.readouterr().out.splitlines()]

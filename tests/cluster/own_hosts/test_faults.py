@@ -152,7 +152,7 @@ def test_every_fault_of_hosts_links_disks_and_clocks_hits_them(tmp_path, world):
     timeline = [{name: fields, "for": "0.5s", "blocking": True} for name, fields in FOR_A_MOMENT.items()]
     timeline += [{name: fields} for name, fields in AT_ONCE.items()]
     timeline.append({"wait": "2s"})  # the last fault needs a sync, however long the others have taken
-    result = run(tmp_path, BUSY, world=world, timeline=timeline, checks=["faults-hit"])
+    result = run(tmp_path, BUSY, world=world, timeline=timeline, duration="12s", checks=["faults-hit"])
     assert result, result.reason
 
 

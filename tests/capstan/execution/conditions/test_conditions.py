@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Coroutine
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -94,6 +95,18 @@ def test_an_unknown_condition_and_its_negation_do_not_hold() -> None:
             assert await holds(f"not {text}") is None
 
     in_cluster(body)
+
+
+def test_a_lease_changes_hands_to_a_new_process_of_its_holder() -> None:
+    run = simulated(
+        make_scenario(
+            step("restart", {"targets": "scheduler-0"}),
+            step("await", {"condition": "lease kube-scheduler changed hands"}, within=10.0),
+            shape=replace(with_nginx(), masters=1),
+            workload="",
+        )
+    )
+    assert [m.outcome for m in run.moments if m.text.startswith("await")] == ["ok"]
 
 
 def test_conditions_notice_a_dead_node_and_a_new_leader() -> None:
