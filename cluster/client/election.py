@@ -254,12 +254,12 @@ class Elector:
 
         With `releases` it first tries to free a Lease that it could not renew (client-go: ReleaseOnCancel)."""
         if not await self._lead_once(work, Started()):
+            lost = Earlier("", self._subject, "lease-lost")
             if releases:
                 self._announce("stopped leading")
                 with suppress(StatusError):
                     self.candidate.observe(await self._read(), asyncio.get_running_loop().time())
-                    await self._release()
-            lost = Earlier("", self._subject, "lease-lost")
+                    await self._release(lost)
             raise exiting(self._host, self._timing, "leader election lost", 1, lost)
 
     async def resign(self) -> None:
@@ -441,7 +441,7 @@ class Elector:
                 return None
             raise
 
-    async def _release(self) -> None:
+    async def _release(self, *because: Trigger) -> None:
         """Frees the Lease, so that the next leader need not wait; best effort."""
         observed = self.candidate.observed
         if observed is None or self.candidate.holder != self.candidate.identity:
@@ -451,7 +451,7 @@ class Elector:
             await self._client.update({**observed, "spec": spec})
         except StatusError:
             return
-        record(self._host, Decision(self._subject, "lease-released"))
+        record(self._host, Decision(self._subject, "lease-released", {}, because))
 
     def _note(self, role: str, *, explained: bool = False) -> None:
         holder = holder_of(self.candidate.observed)

@@ -1,11 +1,11 @@
-"""Why a client's request to a Service has failed: the Service's own state, a proxy's old rules, or a cut in the way."""
+"""Why a request to a Service has failed: the Service's own state, a proxy's old rules, a cut, or a paused pod."""
 
 from itertools import pairwise
 
 from capstan.history.record import Operation
 from capstan.why.answer import Step
 from capstan.why.causes import MAX_ALIKE, Causes
-from capstan.why.chain import Link, derived
+from capstan.why.chain import Link, derived, fault_link
 from capstan.why.indexes.changes import Write, kind_of, name_of
 from capstan.why.obstacles import Span, instant
 from capstan.why.states.objects import ended_endpoints, service_state, serving_endpoints
@@ -25,7 +25,8 @@ def behind_request(causes: Causes, operation: Operation, span: Span) -> list[Lin
         return old_rules or waits
     if failure and failure.kind == "connection" and (ended := ended_endpoints(causes, service, failure.time)):
         return ended
-    if in_the_way := [*_old_rules(causes, operation, service), *_cuts(causes, operation, service, span)]:
+    in_the_way = [*_old_rules(causes, operation, service), *_cuts(causes, operation, service, span)]
+    if in_the_way := in_the_way or _paused_endpoints(causes, operation, service, span):
         return in_the_way
     # A shortage of CPU may have begun with this very request.
     return waits or [wait for wait in service_state(causes, service, span.until).waits if wait.step.rule == SHORT]
@@ -48,6 +49,26 @@ def _cuts(causes: Causes, operation: Operation, service: str, span: Span) -> lis
             (fault,) = causes.obstructed([obstacle])
             links.setdefault(fault.key, derived(step, [fault]))
     return list(links.values())[:MAX_ALIKE]
+
+
+def _paused_endpoints(causes: Causes, operation: Operation, service: str, span: Span) -> list[Link]:
+    """Returns one link for each endpoint that took connections and could not answer them."""
+    if operation.failure and operation.failure.kind != "timeout":
+        return []
+    links = []
+    for pod, host in serving_endpoints(causes, service, span.since):
+        target = POD + pod.subject.removeprefix("Pod/")
+        pauses = causes.indexes.processes.faults_on(target, span.since, span.until, "stopped")
+        if not pauses:
+            continue
+        reasons = [fault_link(pauses[0])]
+        # Once the pod has failed its readiness probe, it is listed only because its kubelet cannot report that.
+        failing = causes.indexes.decisions.last(pod.subject, span.since, "pod-awaits-probe", "pod-probe-failed")
+        if failing is not None and failing.time >= pauses[0].since:
+            reasons += causes.blocked(failing.host, span.since)
+        text = f"still lists {name_of(pod.subject)}, which is paused, as an endpoint of {title(service)}"
+        links.append(derived(Step(span.since, host, text, "stale-endpoint", service), reasons))
+    return links[:MAX_ALIKE]
 
 
 def _old_rules(causes: Causes, operation: Operation, service: str) -> list[Link]:

@@ -85,6 +85,15 @@ def test_a_lease_moves_because_its_holder_could_not_renew_it():
     assert len([line for line in logged if "became leader" in line]) == 1
 
 
+def test_a_lease_that_is_released_after_its_loss_goes_back_to_the_fault():
+    """The scheduler cannot renew for longer than its deadline, and can write again just in time to release."""
+    loss = step("loss", {"from": "leader:scheduler", "probability": 1.0}, at=1.0, lasting=9.0)
+    shape = replace(SMALL_CLUSTER, profile="kubernetes", timers={"control-plane-restart-delay": 10.0})
+    _, explainer = played(loss, shape=shape, seconds=30.0)
+    answer = explainer.explain("leader:scheduler")
+    assert passes(answer, "lease-lost", "lease-released", "lease-acquired"), answer
+
+
 def test_a_leader_that_succeeds_itself_leads_again():
     _, explainer = played(fault("kill", "store-0", lasting=0.5), shape=replace(STORE, masters=1))
     headline = "store-0 leads the store again, after it had stopped leading because store-0 was killed."
