@@ -12,6 +12,7 @@ from capstan.history.effects import Direction, Effect, EffectKind, Manner
 from capstan.history.fault_record import FaultRecord
 from cluster.faults.rules import POD
 
+RESTARTED = "restarted"
 Effects = Callable[[FaultRecord], Iterable[Effect]]
 
 
@@ -285,7 +286,7 @@ NATURES: Mapping[str, Nature] = {
     "kill": Nature("process", _kill, "was down", ended_by=("restart", "poweron")),
     "pause": Nature("process", _pause, "was paused", ended_by=("resume",)),
     "resume": Nature("process", _just("started")),
-    "restart": Nature("process", _restart, "was restarting", ending="restarted"),
+    "restart": Nature("process", _restart, "was restarting", ending=RESTARTED),
     "crashLoop": Nature("process", _restart, "crashed repeatedly", ending="made to crash repeatedly"),
     "killAfter": Nature("process", _kill),
     "stress": Nature("process", _just("strained")),

@@ -12,7 +12,7 @@ from capstan.scenario.actions import ACTIONS
 from cluster.journal.reasons import STRUCK, STRUCK_AGAIN, UNDONE
 from cluster.world.interface import World
 
-_DECIDING_ARGS = ("way", "disk", "unsynced", "probability", "kinds", *restores.ARGS)
+_DECIDING_ARGS = ("way", "disk", "unsynced", "probability", "kinds", "containers", *restores.ARGS)
 """The effects of a fault depend on these. Other arguments may hold the values of Secrets."""
 
 

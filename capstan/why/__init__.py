@@ -10,6 +10,7 @@ states/                         what holds for an object, a host or an operation
 anomalies                       which reads were stale and which writes lost
 precedents                      what came before a step for which the user's own hosts have named no cause
 causes                          follows a write or a decision one step back
+unattended_ends                 why a container has ended, and stayed down, while its kubelet knew no pod
 chain, conclusion               collect these links into an `answer`, and find its roots
 dropped_records                 keeps an answer from claiming more than a record with gaps can show
 words, formats                  word its headline; give it as text, data or Mermaid

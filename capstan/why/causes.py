@@ -15,6 +15,7 @@ from capstan.why.indexes.index import Indexes
 from capstan.why.indexes.own_messages import order_of
 from capstan.why.indexes.processes import Downtime, component_of
 from capstan.why.obstacles import BRIEF, LEADERS_MESSAGES, Hits, Obstacle, Span, instant
+from capstan.why.unattended_ends import ENDS, cause_of_end, late_lists
 from capstan.why.words import busy_machine_text, change_text, hit_text, is_alarm, standstill_text, title
 from cluster.config.cluster_names import split
 from cluster.config.node_hosts import STATIC_PODS, host_on, kubelet_of
@@ -31,6 +32,8 @@ from cluster.world.starvation import STARVED
 
 _TAINTS_OF_LOSS = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 _EVICTIONS = ("pod-evicted-for-pressure", "pod-over-storage-limit")
+_AFTER_END = ("pod-not-ready", "container-backoff", "container-restarted")
+"""These say for how long a container was down. A pod that has failed for good would have failed without any delay."""
 _VOTES = "vote:store"
 MAX_ALIKE = 3
 """A chain follows at most this many pods or hosts that are in the same situation."""
@@ -221,9 +224,18 @@ class Causes:
             links += self._missing_replicas(noted)
         if noted.decision.rule == "taint-tolerated" and span is not None:
             links += self._restarted_toleration(noted, span.until)
+        links = self._across_restart(noted, links)
+        return links or self._busy_machine(noted, span) or self._without_trigger(noted)
+
+    def _across_restart(self, noted: Noted, links: list[Link]) -> list[Link]:
+        """Corrects the causes of a kubelet's decision by what that kubelet has forgotten or missed in a restart."""
         if noted.decision.rule == "container-exited" and all(link.starts_pod for link in links):
             links = self._forgotten_eviction(noted.decision.subject, noted.time) or links
-        return links or self._busy_machine(noted, span) or self._without_trigger(noted)
+        if noted.decision.rule in ENDS:
+            return cause_of_end(self, noted) or links
+        if noted.decision.rule in _AFTER_END:
+            return [*links, *late_lists(self, links)]
+        return links
 
     def _lasting(self, failing: Noted, span: Span) -> list[Silence]:
         """Returns the silences that still have an obstacle. Such a wait lists each server that has failed once."""

@@ -37,8 +37,9 @@ class Part:
     explains it better, unless the root `is_certain`. With `yields_to_request`, so does a deletion of the user's.
     A root that `is_beside_fault` is named together with that fault, since the difference needs both.
 
-    A part that `is_under_way` needs only time. One that `is_belief` is something that the API does not show yet. One
-    that `is_remark` is as the manifest wants it, and is mentioned since it may be what the user asks about."""
+    A part that `is_under_way` needs only time. One that `is_belief` is something that the API does not show yet, and
+    it `is_guess` if the record does not show it either. One that `is_remark` is as the manifest wants it, and is
+    mentioned since it may be what the user asks about."""
 
     wants: str
     has: str
@@ -50,6 +51,7 @@ class Part:
     yields_to_request: bool = False
     is_under_way: bool = False
     is_belief: bool = False
+    is_guess: bool = False
     is_remark: bool = False
     losses: Sequence[Link] = ()
     """The losses that have made these pods necessary. A fault behind them is a further root."""

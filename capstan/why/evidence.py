@@ -8,6 +8,7 @@ from capstan.history.effects import Effect
 from capstan.history.record import Operation
 from capstan.history.restores import Restores
 from capstan.history.run import Run, SecretFilter
+from capstan.scenario.actions import FIRST
 from capstan.why.indexes.objects import ObjectSource
 from cluster.journal.decisions.values import CHANGE, DECISION
 from cluster.journal.records import Record
@@ -31,6 +32,12 @@ class Fault:
     """See `Nature.ending`."""
     holds: tuple[Effect, ...] = ()
     """What it keeps from running until it ends. Unlike `effects`, these include the hosts that were down already."""
+    containers: tuple[str, ...] = ()
+    """The names to which a fault of pods is confined. It is empty if the fault names none."""
+
+    def may_hit(self, container: str) -> bool:
+        """The record does not say which container is a pod's first."""
+        return not self.containers or container in self.containers or FIRST in self.containers
 
     def is_in_force(self, at: float) -> bool:
         return self.since <= at and (self.until is None or at < self.until)

@@ -84,7 +84,20 @@ def _fault(fault: InjectedFault) -> Fault:
     rules = (*fault.rules, *fault.passing_rules)
     ending = fault.nature.ending
     holds = replace(fault, absences=None).effects if fault.nature.ended_by else ()
-    return Fault(fault.id, fault.action, text, fault.since, fault.until, fault.effects, rules, subjects, ending, holds)
+    containers = tuple(fault.args.get("containers") or ())
+    return Fault(
+        fault.id,
+        fault.action,
+        text,
+        fault.since,
+        fault.until,
+        fault.effects,
+        rules,
+        subjects,
+        ending,
+        holds,
+        containers,
+    )
 
 
 def _subjects(fault: InjectedFault) -> Iterator[str]:

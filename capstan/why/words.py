@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 
 from capstan.history.effects import NOT_RUNNING, ON_LINKS, Effect, EffectKind
+from capstan.history.fault_table import RESTARTED
 from capstan.why.evidence import Fault
 from capstan.why.indexes.changes import kind_of, name_of
 from capstan.why.indexes.processes import component_of
@@ -82,12 +83,26 @@ def fault_clause(fault: Fault, machines: Mapping[str, str]) -> str:
     if "shut down" in targets:
         nodes = sorted({machines.get(name, name) for name in targets["shut down"]})
         return _about(nodes, "{names} {was} shut down" if "powered off" in targets else "{names} {was} rebooted")
+    if fault.ending == RESTARTED and (clause := _restart_clause(fault, machines)):
+        return clause
     if "ended" in targets and fault.ending:
         return _about(_targets(fault, "ended", machines), "{names} {was} " + fault.ending)
     for kind, words in _EFFECTS.items():
         if names := _targets(fault, kind, machines):
             return _about(names, words)
     return f"you injected the fault `{fault.text}`"
+
+
+def _restart_clause(fault: Fault, machines: Mapping[str, str]) -> str:
+    """Returns "" for a restart of mere processes. That of a pod only kills, and the restart is its kubelet's work."""
+    names = _targets(fault, "ended", machines)
+    if names and all(name.startswith(POD) for name in names):
+        return _about(names, "{names} {was} made to crash")
+    if not _targets(fault, "containers ended", machines):
+        return ""
+    struck = {machines.get(name, name) for name in names if not name.startswith(POD)}
+    is_whole = all(host in names for host, machine in machines.items() if machine in struck)
+    return _about(sorted(struck), "{names} {was} rebooted") if struck and is_whole else ""
 
 
 def _targets(fault: Fault, kind: EffectKind, machines: Mapping[str, str]) -> list[str]:

@@ -55,6 +55,14 @@ class PodDecisions(NamedTuple):
             facts["lacks"] = ", ".join(views.unmet_node_requirements(self.pod, node))[:MESSAGE_LENGTH]
         return Decision(self.subject, "pod-rejected", facts, because)
 
+    def deadline(self, pod: Object) -> Decision | None:
+        """Returns why a pod has to end, if its deadline is the reason. `pod` has our own status."""
+        facts = self.facts
+        if facts.removed or facts.rejected or facts.evicted or meta.deleting(pod) or views.pod_terminal(pod):
+            return None
+        seconds = pod["spec"].get("activeDeadlineSeconds")
+        return Decision(self.subject, "pod-over-deadline", {"seconds": seconds}, self._manifest())
+
     def start(self, name: str) -> Decision:
         container = self.facts.of(name)
         if container.last is None:

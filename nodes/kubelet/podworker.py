@@ -199,6 +199,8 @@ class PodWorker:
         if is_ending(pod, self.facts, now):
             if self.facts.ending_since == NEVER:
                 self.facts = replace(self.facts, ending_since=now.mono)
+                if overdue := self.log.decide.deadline(pod):
+                    self.log.note(overdue)
                 if meta.deleting(pod) and self.facts.rejected is None and not views.pod_terminal(pod):
                     self._end_before_start(now)
         elif self.facts.mounted and not self.facts.ip:

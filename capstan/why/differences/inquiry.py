@@ -43,6 +43,10 @@ class Inquiry:
             return Comparison("")
         return self.comparer(replace(self, path=(*self.path, subject(obj))), obj)
 
+    def is_about(self, obj: Object) -> bool:
+        """Returns whether the user has asked about this object, and not about one that depends on it."""
+        return self.path[:1] == (subject(obj),)
+
     def parts_of(self, objects: Iterable[Object | None]) -> list[Part]:
         """Returns what these objects lack. What is merely remarkable about them does not concern another object."""
         parts = (part for obj in objects if obj is not None for part in self.compare(obj).parts)

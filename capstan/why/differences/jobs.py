@@ -4,14 +4,16 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from capstan.why.causes import MAX_ALIKE
-from capstan.why.chain import Part
+from capstan.why.chain import Link, Part
 from capstan.why.differences import containers, generic
 from capstan.why.differences.inquiry import Comparison, Inquiry
 from capstan.why.differences.manifest import Place, place_of, root_at
 from capstan.why.differences.pods import parts_of_pods
 from capstan.why.differences.waits import recorded_waits
 from capstan.why.indexes.changes import Write
+from capstan.why.indexes.ledger import LOSSES
 from capstan.why.indexes.objects import Object, subject
+from capstan.why.unattended_ends import late_lists
 from capstan.why.words import title
 from cluster.api import meta, views
 from cluster.base.wording import counted
@@ -62,8 +64,19 @@ def _unfinished(inquiry: Inquiry, job: Object) -> list[Part]:
         each.still_running("still runs") for pod in active[:1] for each in containers.containers_of(inquiry, pod, ())
     )
     if found := next(filter(None, running), None):
-        return [replace(found, is_under_way=True)]
+        return [replace(found, is_under_way=True, losses=_lost_work(inquiry, active[0]))]
     return of_pods or [inquiry.pending(Part(_WANTS, "no pod"), "controller-manager", job)]
+
+
+def _lost_work(inquiry: Inquiry, pod: Object) -> list[Link]:
+    """Returns the loss of the pod whose work this one has begun anew, and what has delayed the news of that loss."""
+    causes = inquiry.causes
+    history = causes.indexes.changes.named(subject(pod), inquiry.at)
+    room = None if history is None else causes.indexes.ledger.room_for.get(history.writes[0])
+    if room is None or not room.touches(LOSSES) or room.change.aspects.get("ended") == "Succeeded":
+        return []
+    (loss,) = causes.written(room)
+    return [loss, *late_lists(causes, loss.causes())]
 
 
 def _hindered(parts: Iterable[Part]) -> list[Part]:

@@ -6,7 +6,7 @@ from dataclasses import replace
 from capstan.why.answer import Step
 from capstan.why.chain import Link, Part, derived, fault_link
 from capstan.why.differences import containers
-from capstan.why.differences.cut_off_pods import restart_from_caches, truth_of
+from capstan.why.differences.cut_off_pods import has_unreported_end, restarts_from_caches, truth_of
 from capstan.why.differences.inquiry import Comparison, Inquiry
 from capstan.why.differences.manifest import (
     Place,
@@ -54,9 +54,9 @@ def compare_pod(inquiry: Inquiry, pod: Object) -> Comparison:
         return Comparison(state.text, [_failed(inquiry, pod, links)])
     if not views.pod_ready(pod):
         return Comparison(state.text, [_unready(inquiry, pod, links)])
-    if restart := _unreported_restart(inquiry, pod):
+    if not truth_of(inquiry, pod) and (restarts := restarts_from_caches(inquiry, pod)):
         text = f"{name} runs on {views.pod_node(pod)} without the API, after a container was restarted"
-        return Comparison(text, [Part(_WANTS, "one with a restart that the API lacks", [restart], is_remark=True)])
+        return Comparison(text, [Part(_WANTS, "one with a restart that the API lacks", restarts, is_remark=True)])
     if belief := _belief(inquiry, pod):
         return Comparison(f"The API shows {name} as ready, but it is {belief.has}", [belief])
     if eviction := _coming_eviction(inquiry, pod):
@@ -147,17 +147,18 @@ def _likeness(inquiry: Inquiry, pod: Object) -> Hashable:
     is_touched = bool(indexes.faults_on_subject(subject(pod)) or indexes.decisions.holding(subject(pod), inquiry.at))
     if (node, "is troubled") not in inquiry.memory:
         kubelet = kubelet_of(node)
-        has_ended = indexes.processes.last_end(kubelet, inquiry.at)
-        inquiry.memory[node, "is troubled"] = bool(node and (has_ended or inquiry.causes.blocked(kubelet, inquiry.at)))
+        downtime = indexes.processes.last_end(kubelet, inquiry.at)
+        inquiry.memory[node, "is troubled"] = bool(node and (downtime or inquiry.causes.blocked(kubelet, inquiry.at)))
     troubled_node = node if inquiry.memory[node, "is troubled"] else ""
+    has_ended = bool(troubled_node) and has_unreported_end(inquiry, pod)
     if views.pod_ready(pod):
-        is_suspect = is_touched or views.pod_restarts(pod) > 1
+        is_suspect = is_touched or has_ended or views.pod_restarts(pod) > 1
         return (subject(pod) if is_suspect else troubled_node) or None
     states = (state for status in container_statuses(pod) for state in (status.get("state") or {}).items())
     reasons = tuple(details.get("reason", state) for state, details in states)
     pinned = "" if node else str((pod["spec"].get("affinity") or {}).get("nodeAffinity"))
     owner = (meta.controller_of(pod) or {}).get("uid")
-    return owner, bool(node), troubled_node, pinned, views.pod_phase(pod), reasons, tuple(claims_of(pod))
+    return owner, bool(node), troubled_node, has_ended, pinned, views.pod_phase(pod), reasons, tuple(claims_of(pod))
 
 
 def _fault(inquiry: Inquiry, pod: Object, links: Sequence[Link], *, is_looping: bool) -> Part | None:
@@ -213,9 +214,11 @@ def _unready(inquiry: Inquiry, pod: Object, links: Sequence[Link]) -> Part:
 
 def _without_api(inquiry: Inquiry, pod: Object, links: Sequence[Link]) -> Part:
     truth = truth_of(inquiry, pod)
-    if truth is None:
-        return Part(_WANTS, _UNREADY, links)
-    return Part(_WANTS, _UNREADY, [*links, *truth.links], losses=truth.restart)
+    if truth is not None:
+        return Part(_WANTS, _UNREADY, [*links, *truth.links], truth.root, is_beside_fault=True, losses=truth.restart)
+    # A crash that the kubelet has mended matters for the pod itself, and takes nothing from its workload.
+    restarts = restarts_from_caches(inquiry, pod) if inquiry.is_about(pod) else []
+    return Part(_WANTS, _UNREADY, links, losses=restarts)
 
 
 def _attached_elsewhere(inquiry: Inquiry, pod: Object, claim: str, holder: str, links: Sequence[Link]) -> Part:
@@ -252,14 +255,6 @@ def _without_volume(inquiry: Inquiry, pod: Object, message: str, links: Sequence
 # ── where the API is behind the truth ────────────────────────────────────────────────────────────────────────
 
 
-def _unreported_restart(inquiry: Inquiry, pod: Object) -> Link | None:
-    history = inquiry.causes.indexes.changes.named(subject(pod), inquiry.at)
-    readiness = history and history.last(inquiry.at, "ready")
-    if not readiness or views.is_mirror_pod(pod):
-        return None
-    return restart_from_caches(inquiry, pod, readiness.time)
-
-
 def _belief(inquiry: Inquiry, pod: Object) -> Part | None:
     """Returns why a pod that the API shows as ready is not, or may not be."""
     causes, at, name, node = inquiry.causes, inquiry.at, meta.name_of(pod), views.pod_node(pod)
@@ -274,9 +269,8 @@ def _belief(inquiry: Inquiry, pod: Object) -> Part | None:
     silent = causes.blocked(kubelet_of(node), at)
     if found := truth_of(inquiry, pod):
         step = Step(at, "apiserver", f"still shows {name} on {node} as ready", "stale-status", subject(pod), waits=True)
-        return Part(
-            _WANTS, found.has, [derived(step, found.links)], is_belief=True, losses=found.restart, context=silent
-        )
+        part = Part(_WANTS, found.has, [derived(step, found.links)], found.root, is_beside_fault=True, is_belief=True)
+        return replace(part, losses=found.restart, context=silent)
     if off := causes.indexes.processes.faults_on(node, since, at, "powered off"):
         has, truth = f"a pod that has ended with {node}", [fault_link(off[0]), *silent]
     elif silent:
@@ -289,5 +283,6 @@ def _belief(inquiry: Inquiry, pod: Object) -> Part | None:
         has, truth = "a pod that is paused", [fault_link(paused[0])]
     step = Step(at, "apiserver", f"still shows {name} on {node} as ready", "stale-status", subject(pod), waits=True)
     unnoticed = awaiting_verdict(causes, node, subject(pod), at) if silent else []
+    is_guess = bool(silent) and not off
     waits = [] if silent else causes.holding(subject(pod), at)  # as for the grace period after a failed probe
-    return Part(_WANTS, has, [derived(step, [*truth, *unnoticed, *waits])], is_belief=True)
+    return Part(_WANTS, has, [derived(step, [*truth, *unnoticed, *waits])], is_belief=True, is_guess=is_guess)

@@ -75,7 +75,8 @@ def _with_allowance(inquiry: Inquiry, workload: Object, pods: Sequence[Object], 
 
 def _as_belief(text: str, believed: Sequence[Part]) -> str:
     others = sum(part.count for part in believed) - 1
-    return f"The API says that {text}, but it counts {believed[0].has}" + (f", and {others} more" if others else "")
+    named = next((part for part in believed if not part.is_guess), believed[0])
+    return f"The API says that {text}, but it counts {named.has}" + (f", and {others} more" if others else "")
 
 
 def _of_controller(

@@ -156,6 +156,7 @@ SENTENCES: Mapping[str, str | Callable[[Facts], str]] = {
     "container-oom-victim": _container("saw the kernel kill {it}, which had the highest OOM score"),
     "pod-evicted-for-pressure": _evicted_for_pressure,
     "pod-over-storage-limit": "evicted {name}, which had written more than its limit allows",
+    "pod-over-deadline": "ended {name}, whose deadline of {seconds} s had passed",
     "pod-admitted": "admitted {name}",
     "pod-rejected": _rejected,
     "container-started": _container("started {it}"),

@@ -171,13 +171,14 @@ UNDER_PRESSURE = {
     "container-oom-victim": "saw the kernel kill web, which had the highest OOM score",
     "pod-evicted-for-pressure": "evicted web, which used 2,048 MiB of memory and had requested 0 MiB",
     "pod-over-storage-limit": "evicted web, which had written more than its limit allows",
+    "pod-over-deadline": "ended web, whose deadline of 25 s had passed",
 }
 
 
 @pytest.mark.parametrize("rule", UNDER_PRESSURE)
 def test_the_sentences_of_a_node_that_runs_out(rule):
     facts = {"resource": "memory", "available": 2**20, "least": 100 * 2**20, "used": 2**31, "request": 0}
-    facts |= {"largest": "hog", "conditions": ["MemoryPressure"], "alone": True}
+    facts |= {"largest": "hog", "conditions": ["MemoryPressure"], "alone": True, "seconds": 25}
     assert fnmatch.fnmatch(sentence(Decision("Pod/default/web", rule, facts)), UNDER_PRESSURE[rule])
 
 
