@@ -65,6 +65,7 @@ NOT_STORED = {"cluster.bus.wire"}
 NEWER = "has format 2, and this Capstan reads formats up to 1; it is left as it is: use a newer Capstan"
 
 
+@pytest.mark.slow
 def test_the_table_of_the_manual_has_every_version_that_the_code_has():
     section = (
         (ROOT / "docs/reference/operations.md").read_text().partition("### Stored formats")[2].partition("\n## ")[0]

@@ -40,6 +40,7 @@ def calls(patch, cls, name):
     return seen
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("spec", SPECS)
 def test_a_decision_looks_at_no_more_among_1000_nodes_than_among_100(spec):
     def looks(size):

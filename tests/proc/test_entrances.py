@@ -217,7 +217,6 @@ def test_faults_are_the_same_through_every_entrance(rig, effects, entrance):
     assert rig.in_force() == set()
 
 
-@pytest.mark.fast
 def test_a_pod_is_paused_alike_through_every_entrance(rig):
     entry, found = {"pause": {"targets": "pod:idle", "containers": "c"}}, []
 
@@ -292,7 +291,6 @@ def test_the_page_and_commands_end_each_others_faults(rig):
         assert rig.in_force() == set()
 
 
-@pytest.mark.fast
 def test_a_power_cut_of_a_pod_is_that_of_its_node(rig):
     spec = {"nodeName": "worker-4", "containers": [{"name": "c", "image": "busybox", "command": ["sleep", "1d"]}]}
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "aim"}}

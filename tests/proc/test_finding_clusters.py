@@ -29,7 +29,6 @@ def stop_words(top):
     return shlex.join(("-C", str(top / "my project"), "down"))
 
 
-@pytest.mark.fast
 def test_commands_in_another_folder_say_what_runs(top):
     elsewhere = Shell(top / "elsewhere")
     for words, status in ((["status"], 1), (["down"], 1), (["down", "--wipe"], 1), (["doctor"], 0)):
@@ -67,7 +66,6 @@ def test_a_script_that_wipes_and_starts_in_a_subfolder_gets_a_cluster_of_its_own
     assert script.data("doctor")["state"] == "up"
 
 
-@pytest.mark.fast
 def test_ls_lists_a_running_cluster_without_a_note_of_it_and_its_command_stops_it(top):
     (note,) = (link for link in (top / "state/capstan/clusters").iterdir() if link.exists())
     note.rename(top / "note")

@@ -56,7 +56,6 @@ def runs(pid):
         return False
 
 
-@pytest.mark.fast
 def test_each_beginning_is_made_once_and_kept_until_another_is_needed(pool):
     found = ends(pool, "a/1", "a/b/2", "a/b/3", "a/c/4") | ends(pool, "a/5")
     made = {name: event.result.states for name, event in found.items()}

@@ -78,7 +78,6 @@ def test_each_command_of_one_instant_is_undone_alone(cluster):
     undo_each(cluster, "poweroff worker-0", "isolate worker-1", "heal --all", "create configmap one", "kill proxy-0")
 
 
-@pytest.mark.fast
 def test_what_was_refused_or_has_happened_by_itself_is_no_command(cluster):
     before = texts(cluster)
     cluster.run("time", "run", "1")
@@ -113,7 +112,6 @@ def test_a_run_of_helm_is_undone_as_a_whole(cluster):
     undo_each(cluster, upgrade, upgrade)
 
 
-@pytest.mark.fast
 def test_each_call_in_python_is_undone_alone(cluster):
     before = texts(cluster)
     with capstan.Cluster.connect("dev", cluster.folder) as connected:
@@ -216,7 +214,6 @@ def test_a_refused_request_is_not_kept(cluster):
     assert (cluster.home / INPUTS).stat().st_size < size + 1000
 
 
-@pytest.mark.fast
 def test_of_two_undos_at_once_each_says_what_it_has_done(cluster):
     before = texts(cluster)
     cluster.run("pause", "proxy-0")
@@ -232,7 +229,6 @@ def test_of_two_undos_at_once_each_says_what_it_has_done(cluster):
         cluster.run("time", "back")
 
 
-@pytest.mark.fast
 @pytest.mark.parametrize(
     ("words", "other", "says"),
     [
@@ -284,7 +280,6 @@ def test_a_long_repetition_says_how_far_it_is_and_can_be_interrupted(counter):
     assert counter.data("time", "redo") == last
 
 
-@pytest.mark.fast
 def test_the_status_is_0_if_it_has_gone_back_and_cannot_keep_the_summary(counter):
     counter.run("time", "step", "5s")
     began = now(counter)

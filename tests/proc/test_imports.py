@@ -49,7 +49,6 @@ def needless(loaded):
     return (loaded & {*FOR_PROCESSES, "ctypes"} | of_processes) - {f"cluster.proc.{n}" for n in SMALL_PARTS}
 
 
-@pytest.mark.fast
 def test_a_simulated_cluster_starts_without_what_it_does_not_use():
     loaded = loaded_by("import capstan\ncapstan.Cluster.simulated().close()")
     assert "nodes.kubelet.component" in loaded

@@ -49,7 +49,6 @@ def is_healthy(cluster, node):
         return False
 
 
-@pytest.mark.fast
 def test_pages(cluster):
     metadata = {"name": "web", "annotations": {"capstan.dev/simulated-load": "memory=64Mi"}}
     container = {"name": "main", "image": "nginx", "resources": {"limits": {"memory": "1Gi"}}}
@@ -103,7 +102,6 @@ def test_one_kubelet_of_a_pack_is_paused_and_killed(cluster):
     cluster.wait(lambda: is_healthy(cluster, "worker-1"))
 
 
-@pytest.mark.fast
 def test_a_new_worker_whose_port_is_taken_gets_ready_and_listens_later(cluster):
     with socket.create_server((machine_ip(SUBNET, "worker-2"), KUBELET_PORT)):
         cluster.add_worker()

@@ -353,7 +353,6 @@ def is_alive(group):
     return any(int(pgid) == group and state[0] != "Z" for pgid, state in map(str.split, listed.splitlines()))
 
 
-@pytest.mark.fast
 def test_hosts_of_a_students_own_run_in_it_and_a_repetition_that_differs_is_reported(tmp_path):
     programs.write(tmp_path, programs.DETECTOR)
     with simulated(tmp_path, "--only", "hosts", "--add", "node=node.py:run,count=2") as shell:

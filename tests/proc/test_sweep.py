@@ -146,7 +146,6 @@ def test_a_nemesis_draws_its_faults_in_each_variant(capsys):
     ]
 
 
-@pytest.mark.fast
 def test_ctrl_c_keeps_the_runs_that_have_ended(tmp_path, monkeypatch):
     add = SweepDriver._add
 

@@ -92,6 +92,7 @@ def test_an_old_python_can_read_the_sentence():
     assert "__future__" not in ast.dump(tree)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "words",
     [
@@ -147,6 +148,7 @@ def test_the_plugin_refuses_only_its_fixture(windows, tmp_path):
     assert 'raise KeyError("its own mistake")' in output
 
 
+@pytest.mark.slow
 def test_the_plugin_reports_an_import_in_a_test_with_the_sentence_alone(windows, tmp_path):
     (tmp_path / "test_early.py").write_text("from capstan.testing.fixture import Cluster")
     (tmp_path / "test_late.py").write_text(f"{TESTS}\ndef test_name():\n    capstan.Cluster.simulated()")

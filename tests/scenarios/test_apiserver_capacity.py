@@ -91,6 +91,7 @@ def test_requests_stop_and_return_with_their_pod_and_its_links(fault, goes_on):
     assert any(strike.since + 0.1 < time < strike.until for time in answers) == goes_on
 
 
+@pytest.mark.slow
 def test_a_full_queue_refuses_lists_until_there_is_room_for_them():
     burst = {"capacity": 50, "workloadSeats": 1, "clients": [{"pods": "app=web", "list": ["nodes"] * 10}]}
     objects = {"objects": ["daemonset-log-agent.yaml", "deployment-spread.yaml"]}
@@ -100,6 +101,7 @@ def test_a_full_queue_refuses_lists_until_there_is_room_for_them():
     assert answers[-1] < run.meta.seconds - 5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("seats", "refuses"), [({}, False), ({"seats": 1}, True), ({"seats": 20}, False)], ids=str)
 def test_the_seats_of_an_entry_reach_kube_system_and_no_other_entry(seats, refuses):
     burst = {"pods": "app=log-agent", "list": ["nodes"] * 60} | seats

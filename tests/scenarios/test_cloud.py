@@ -43,6 +43,7 @@ def tainted(c, node):
     return {taint["key"] for taint in taints(c.event_log.one("Node", node) or {})}
 
 
+@pytest.mark.slow
 @in_a_cloud
 async def test_health_checks_choose_the_nodes_and_the_address_outlasts_restarts(c):
     await c.apply("deployment-nginx", replicas=1)

@@ -33,6 +33,7 @@ def was_lost(run, kind, is_ready):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("profile", PROFILES)
 @pytest.mark.parametrize("gates", ["{}", f"{{{LEASE_CIRCUIT_BREAKER}: false}}"], ids=["default", "off"])
 def test_a_woken_manager_loses_healthy_nodes_only_without_the_circuit_breaker(profile, gates):

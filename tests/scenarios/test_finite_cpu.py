@@ -60,7 +60,6 @@ def count_stops(answer):
     return sum(step.rule == "container-stopped" for step in answer.steps)
 
 
-@pytest.mark.fast
 def test_a_hog_spends_the_quota_of_its_container():
     run, verdict = play(scenario({"stress": "pod:web-0", "cpu": 4, "for": "4s"}, WAIT, limits={"cpu": "200m"}), 0)
     answer = why_it_failed(run)
@@ -165,7 +164,6 @@ def test_why_follows_the_cascade_from_pod_to_pod(rng):
     assert all(rule in rules for rule in ("fault", *("cpu-short", "container-stopped") * 2, "operation"))
 
 
-@pytest.mark.fast
 def test_why_names_the_limit_that_throttles():
     answer = why_it_failed(play(load("cpu-throttling"), 0)[0])
     assert (answer.origin, shortages(answer)) == ("fault", {"limit"})

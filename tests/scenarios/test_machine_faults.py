@@ -114,6 +114,7 @@ def test_a_managed_master_is_no_node(prepared):
         prepared.wait("node master-0 is Ready")
 
 
+@pytest.mark.slow
 def test_a_shutdown_ends_critical_pods_last(prepared):
     critical = pod("critical", container=SLOW_TO_END, priorityClassName="system-node-critical")
     start(prepared, pod("quick"), pod("slow", container=SLOW_TO_END), critical)
@@ -144,6 +145,7 @@ def test_without_a_grace_period_a_shutdown_is_a_power_cut():
         assert (readiness(cluster)["status"], status(cluster, "web")["phase"]) == ("Unknown", "Running")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["down", "hang"])
 def test_without_its_runtime_a_node_is_not_ready_by_its_own_word(prepared, way):
     start(prepared, pod("old"), pod("doomed"))
@@ -225,6 +227,7 @@ def test_a_clock_that_is_set_back_costs_no_node_with_the_circuit_breaker(profile
             cluster.wait("node worker-0 is Unknown", within=within)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("profile", PROFILES)
 def test_a_noschedule_taint_does_not_wake_the_daemonset_controller_as_in_kubernetes(profile):
     with Cluster.simulated(masters=1, workers=2, profile=profile) as cluster:
@@ -308,6 +311,7 @@ def test_a_manager_that_wakes_beside_its_successor_marks_a_healthy_node_as_in_ku
         assert cluster.why(sleeper).headline == f"{sleeper} has started again because {sleeper} was paused."
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["kill", "isolate"])
 def test_adding_a_member_while_another_is_down_warns_that_etcd_refuses_it(capsys, fault):
     with Cluster.simulated(masters=3, workers=0) as cluster:

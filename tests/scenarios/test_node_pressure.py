@@ -162,13 +162,11 @@ def test_why_tells_the_chain_of_an_outage(name, last, chain):
     assert [step.rule for step in answer.steps if step.rule in chain] == chain
 
 
-@pytest.mark.fast
 def test_the_limit_of_a_pod_applies_to_its_container():
     limited = pod("p", spec={"resources": {"limits": {"memory": "300Mi"}}}, MEMORY_GROWTH="100Mi/s")
     played([limited], "pods oomkilled = 1")
 
 
-@pytest.mark.fast
 def test_a_kubelet_of_real_containers_starts_none_that_states_a_use(monkeypatch):
     right = KubeletContext.environment_sources
 
@@ -303,7 +301,6 @@ def test_an_eviction_without_a_fault_is_the_headline():
     assert "because p was evicted for writing more" in headline(run, "pod/p")
 
 
-@pytest.mark.fast
 @pytest.mark.parametrize("moment", ["event Evicted was seen", "node worker-0 has MemoryPressure"])
 def test_why_remembers_an_eviction_that_a_restarted_kubelet_has_forgotten(moment):
     server = pod("p", spec={"containers": [{"name": "main", "image": "nginx"}]})

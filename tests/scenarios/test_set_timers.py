@@ -60,6 +60,7 @@ def test_a_failover_takes_the_predicted_time(grace: float, period: float, tolera
     assert finding(run, lost, timing=other).outcome == "violated"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("disabled", "seconds", "outcome"), [([], 10, "ok"), (["lease-takeover"], 28, "violated")])
 def test_a_check_waits_for_a_long_lease_and_no_longer(disabled: list[str], seconds: int, outcome: str) -> None:
     timeline = [{"restart": "scheduler-0"}, {"scale": {"object": "deployment/nginx", "replicas": 3}}, {"wait": seconds}]

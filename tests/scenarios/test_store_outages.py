@@ -115,6 +115,7 @@ def test_a_running_cluster_needs_the_same_options():
         check_supported(load("etcd-stalled-disk"), "proc", ClusterSpec())
 
 
+@pytest.mark.slow
 def test_the_verdict_names_the_settings_that_a_running_cluster_lacks():
     text = "{capstan: 1, cluster: {profile: kubernetes, options: {election: 5s}}, duration: 1s, checks: [converged]}"
     with capstan.Cluster.simulated(masters=1, workers=1) as cluster:

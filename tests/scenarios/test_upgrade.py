@@ -62,7 +62,6 @@ def test_stored_workloads_keep_their_pods_when_they_are_applied_again_and_scaled
     run_scenario(scenario, seed=1, masters=1, workers=1)  # the recording's seed would draw the same uids again
 
 
-@pytest.mark.fast
 def test_a_stored_workload_gets_the_runtime_class_that_it_names():
     stored = next(obj for obj in json.loads(RECORDED.read_text()) if obj["kind"] == "Deployment")
     stored["spec"]["template"]["spec"]["runtimeClassName"] = "gvisor"

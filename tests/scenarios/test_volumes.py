@@ -114,7 +114,6 @@ def test_a_restarted_kubelet_reports_its_disks_without_a_gap(run):
         assert {len(volumes_in_use(node)) for node in nodes} == {1}
 
 
-@pytest.mark.fast
 @pytest.mark.parametrize(
     ("storage_class", "policy", "volume_first"),
     [("standard", "Delete", False), ("network", "Delete", True), ("network", "Retain", True)],

@@ -118,6 +118,7 @@ async def writes(store: StoreClient) -> bool:
     return True
 
 
+@pytest.mark.slow
 @pytest.mark.costly(seeds=3)
 def test_five_shrink_to_three_under_writes_and_the_leader_goes_too(seed: int) -> None:
     async def scenario(world: SimWorld) -> None:
@@ -338,6 +339,7 @@ def test_a_request_that_the_bus_repeats_is_one_change_and_one_answer() -> None:
 # ── who leads ────────────────────────────────────────────────────────────────────────────────────────────────
 
 
+@pytest.mark.slow
 @pytest.mark.costly(seeds=3)
 def test_a_leader_that_is_moved_under_writes_loses_nothing(seed: int) -> None:
     async def scenario(world: SimWorld) -> None:
@@ -446,6 +448,7 @@ class Rebuilding(Ordeal):
         return final
 
 
+@pytest.mark.slow
 @pytest.mark.costly(seeds=3)
 def test_histories_stay_linearizable_while_members_come_and_go(seed: int) -> None:
     ordeal = Rebuilding(seed, options={"snapshot_entries": 40, "retain_entries": 5})
@@ -466,6 +469,7 @@ def file_of(data: bytes) -> BackupFile:
     return BackupFile("demo.backup", len(data), lambda offset, size: data[offset : offset + size])
 
 
+@pytest.mark.slow
 @pytest.mark.costly(seeds=3)
 def test_a_backup_under_load_becomes_a_new_cluster_whose_revisions_are_higher(seed: int) -> None:
     kept: dict[str, Any] = {}

@@ -199,6 +199,7 @@ BODIES: st.SearchStrategy[Any] = st.recursive(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=examples(300), deadline=None)
 @given(st.sampled_from(sorted(GOOD)), BODIES, st.lists(st.integers(0, 6), max_size=4))
 def test_what_is_let_through_can_be_applied(kind: str, junk: Any, place: list[int]) -> None:

@@ -3,6 +3,8 @@
 More of them: `pytest tests/store/test_linearizable.py --seeds 1000`.
 """
 
+import pytest
+
 from tests.store.workload import Ordeal
 
 SMALL = {"snapshot_entries": 20, "retain_entries": 5, "wal_segment_bytes": 2000, "snapshot_chunk_bytes": 500}
@@ -18,6 +20,7 @@ def test_with_snapshots_all_the_time(seed: int) -> None:
     Ordeal(seed, seconds=6.0, options=SMALL, lose_all=seed % 3 == 0).run().check()
 
 
+@pytest.mark.slow
 def test_five_members_are_linearizable(seed: int) -> None:
     Ordeal(seed, count=5, seconds=5.0, options=SMALL if seed % 2 else {}).run().check()
 

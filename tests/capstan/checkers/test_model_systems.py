@@ -20,6 +20,7 @@ def judge(name, history, **options):
     return run_check(name, run(operations=history), **options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SYSTEMS)
 def test_a_healthy_system_holds(name):
     for seed in range(10):
@@ -27,6 +28,7 @@ def test_a_healthy_system_holds(name):
         assert (finding.outcome, "left out: " in finding.summary) == ("ok", "leftOut" in finding.figures), seed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "bug"), [(name, bug) for name, system in SYSTEMS.items() for bug in system.bugs])
 def test_a_planted_bug_is_found_and_named(name, bug):
     for seed in range(3):

@@ -56,7 +56,6 @@ def test_each_line_of_availability_has_its_side_and_its_bound():
     assert minority.endswith("at most 0.0% may be answered")
 
 
-@pytest.mark.fast(at="worker-0")
 @pytest.mark.parametrize(("at", "expected"), [("worker-0", ["no clients on the side of worker-1"]), ("workers", [])])
 def test_a_check_of_an_application_names_the_side_without_clients(at, expected):
     text = f"""

@@ -32,7 +32,6 @@ def idle(text, *mechanisms):
     return [name for name, each in verdicts.items() if each.outcome == "unknown"]
 
 
-@pytest.mark.fast
 @pytest.mark.parametrize(
     ("faults", "without_work"),
     [
@@ -79,7 +78,6 @@ def test_of_the_cluster(masters, timeline, without_work):
 FOLLOWER = experiment([], "store has a leader", "[wait: 1s, kill: 'one of follower:store']", "lost-writes", **STORE)
 
 
-@pytest.mark.fast
 def test_every_entrance_says_which_mechanism_had_no_work(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "a.yaml").write_text(FOLLOWER + "tests: [fault-tolerance, elections]")

@@ -417,6 +417,7 @@ def test_no_empty_store_is_started_beside_a_disk_that_cannot_be_read(tmp_path):
         before_start(where)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("listed", "has_entries", "learner", "problem", "remedy"),
     [

@@ -51,7 +51,6 @@ def test_a_folder_of_an_earlier_release_is_replayed_and_may_have_the_same_digest
     assert "the same to the byte" in capsys.readouterr().out
 
 
-@pytest.mark.fast(source="0123")
 @pytest.mark.parametrize(
     ("source", "why"), [("", "by an earlier release"), ("0123", "by another version"), ("this", "is not repeatable")]
 )

@@ -62,7 +62,6 @@ def test_a_control_that_holds_makes_the_verdict_unknown_everywhere(capsys):
     assert main(["check", "run"]) == 2
 
 
-@pytest.mark.fast
 def test_python_needs_no_folder():
     result = capstan.run(RIGHT, control=True)
     assert result

@@ -38,7 +38,6 @@ def cluster():
         yield cluster
 
 
-@pytest.mark.fast
 def test_the_users_own_etcd_is_struck_and_missed_afterwards(cluster):
     cluster.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}})
     cluster.apply(pod("etcd-0", "shop", component="etcd"))

@@ -228,7 +228,6 @@ def test_a_missing_chart_or_helm_is_named_before_the_run(tmp_path, monkeypatch):
         helm.refuse_impossible(scenario)
 
 
-@pytest.mark.fast
 @pytest.mark.parametrize(("awaits", "untested"), [((), ("pods-unasked",)), (("object note/n has .spec.text",), ())])
 def test_an_operator_counts_as_asked_only_if_something_is_awaited(awaits, untested):
     timeline = [{"pause": "pod:a", "for": 1}, *writes("b"), *({"await": each} for each in awaits)]

@@ -34,6 +34,7 @@ def converted(given):
     return files.parse(yaml.safe_dump(scenario_to_dict(given)), "converted.yaml")
 
 
+@pytest.mark.slow
 def test_a_file_of_chaos_mesh_runs_on_a_cluster_of_one_master():
     with Cluster.simulated(masters=1, workers=1) as cluster:
         cluster.apply(NGINX)

@@ -168,7 +168,6 @@ def test_the_seed_decides_what_a_generator_draws(scenario):
     assert {o.key for o in first.operations} == {"register-a", "register-b", "register-c"}
 
 
-@pytest.mark.fast
 @pytest.mark.parametrize(
     ("program", "said"),
     [

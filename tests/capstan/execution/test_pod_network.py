@@ -56,6 +56,7 @@ def without_veth(monkeypatch):
     monkeypatch.setattr(support, "unavailable", lambda: "there is no veth")
 
 
+@pytest.mark.slow
 def test_the_simulator_has_private_addresses_on_any_machine_and_the_folder_keeps_the_network(tmp_path, without_veth):
     (file := tmp_path / "guarded.yaml").write_text(GUARDED)
     assert capstan.run(file, world="sim").outcome != "holds"

@@ -153,6 +153,7 @@ def simulated(**fields):
     write(pod("nginx:1.25"), realImages=False, steadyState=["pod p is Running"], duration="1s", settle=0, **fields)
 
 
+@pytest.mark.slow
 def test_the_simulator_says_that_it_took_your_image_for_the_built_in_one(capsys):
     simulated()
     load("redis:7")

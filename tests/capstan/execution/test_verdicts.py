@@ -110,7 +110,6 @@ def test_a_misspelt_label_beside_another_fault_is_not_green(checks):
     assert verdict.reason.endswith("nothing to hit: namespace default has no pods with app=ngnix")
 
 
-@pytest.mark.fast
 def test_killed_pods_are_the_evidence_of_a_delete():
     kills = "{delete: {kind: Pod, labels: app=nginx, amount: one, grace: 0s}, every: 500ms, repeat: 3}"
     run, verdict = play(NGINX, kills, checks="faults-hit")

@@ -102,7 +102,6 @@ def test_a_value_that_protects_nothing_gets_a_warning(value, warnings):
     assert len(review.warnings) == warnings
 
 
-@pytest.mark.fast
 def test_the_label_protects_custom_kinds_in_the_hub_and_nothing_in_a_member():
     async def main(federation):
         hub = federation["hub"]

@@ -147,7 +147,6 @@ def settings(value, name="settings"):
     return f"{{apiVersion: v1, kind: ConfigMap, metadata: {{name: {name}, namespace: shop}}, data: {{from: {value}}}}}"
 
 
-@pytest.mark.fast
 def test_an_override_that_does_not_fit_places_nothing_and_a_settled_federation_sends_no_write(monkeypatch):
     async def main(federation):
         shop = await Shop(federation).open()
@@ -180,7 +179,6 @@ def test_an_override_that_does_not_fit_places_nothing_and_a_settled_federation_s
     simulate(main)
 
 
-@pytest.mark.fast
 def test_an_object_of_the_member_is_left_alone_until_the_policy_says_overwrite():
     async def main(federation):
         shop = await Shop(federation).open()

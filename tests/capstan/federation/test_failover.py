@@ -152,7 +152,6 @@ def test_a_member_fails_over_as_predicted_if_its_agent_can_still_send_to_the_hub
     assert finding.outcome == "ok", finding.summary
 
 
-@pytest.mark.fast
 def test_an_eviction_without_a_replacement_does_not_time_out_and_is_taken_back(monkeypatch):
     usual = FederationMembers.settings
     monkeypatch.setattr(FederationMembers, "settings", lambda *given: replace(usual(*given), graceful_eviction=0.5))

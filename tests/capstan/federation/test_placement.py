@@ -120,7 +120,6 @@ REFUSED = {
 }
 
 
-@pytest.mark.fast
 def test_a_bad_policy_is_reported_once_places_nothing_and_mends_itself():
     async def main(federation):
         hub = federation["hub"]

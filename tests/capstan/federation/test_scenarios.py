@@ -100,7 +100,6 @@ def struck():
     return scenario, simulate(scenario, 1)
 
 
-@pytest.mark.fast
 def test_faults_on_clusters_have_short_names_and_are_confirmed(struck):
     _, run = struck
     assert run.meta.complete
@@ -181,7 +180,6 @@ def observed():
     return simulate(read(TIMELINE), 1)
 
 
-@pytest.mark.fast
 def test_conditions_see_the_hub_and_members_that_are_cut_off_but_not_those_that_are_off(observed):
     assert observed.meta.complete
     assert outcomes(observed) == [
@@ -255,7 +253,6 @@ def test_an_observer_waits_for_kinds_that_the_manager_has_not_defined_yet():
         world.run(main(world))
 
 
-@pytest.mark.fast
 def test_a_simulated_federation_takes_the_same_entries_and_conditions():
     with Federation.simulated(members=["east", "west"], workers=1) as federation:
         hub = federation.hub

@@ -99,7 +99,6 @@ def test_an_import_exists_in_every_member_as_long_as_one_of_them_exports():
     simulate(main)
 
 
-@pytest.mark.fast
 def test_what_cannot_be_exported_or_imported_says_why_and_mends_itself():
     async def main(federation):
         east, west = federation["east"], federation["west"]
@@ -135,7 +134,6 @@ def test_what_cannot_be_exported_or_imported_says_why_and_mends_itself():
     simulate(main)
 
 
-@pytest.mark.fast
 def test_endpoints_of_a_member_count_while_the_hub_finds_it_ready_and_a_member_that_leaves_keeps_no_import():
     async def main(federation):
         east, west = federation["east"], federation["west"]

@@ -63,6 +63,7 @@ def forgets_syncs(text, is_crowded):
     return LOST if "poweroff" in text else HOLDS
 
 
+@pytest.mark.slow
 def test_a_hunt_that_is_stopped_twice_keeps_its_finding_and_repeats_no_run(tmp_path):
     parts = Workers(forgets_syncs, 6), Workers(forgets_syncs, 7), Workers(forgets_syncs)
     assert carry_out(tmp_path, parts[0], shrink_seconds=math.inf).tally.statistics.interrupted
@@ -115,6 +116,7 @@ def test_a_hunt_of_a_release_with_fewer_themes_keeps_the_plans_of_its_seeds(tmp_
     assert "(theme partitions)" in (case.place / "found.yaml").read_text()
 
 
+@pytest.mark.slow
 def test_a_theme_that_does_not_fit_is_not_missed():
     alone = hunt(workload(replicas=1), clockError=0)
     order = order_of(alone, range(3), "proc", is_count=True)

@@ -14,6 +14,7 @@ def collector():
     (gc.enable if was_enabled else gc.disable)()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_enabled", [True, False])
 def test_the_collector_is_as_before_even_after_an_error(is_enabled):
     (gc.enable if is_enabled else gc.disable)()

@@ -126,7 +126,6 @@ def test_a_fault_takes_effect_and_is_undone_in_time(action: str) -> None:
     assert run.meta.complete
 
 
-@pytest.mark.fast
 @pytest.mark.parametrize("action", LINKS)
 def test_a_fault_is_undone_when_the_run_is_interrupted(action: str) -> None:
     args, look = LINKS[action]

@@ -40,23 +40,6 @@ def test_the_tables_agree():
 
 
 @pytest.mark.slow
-@pytest.mark.fast(
-    way=[
-        "transfer",
-        "rivals",
-        "append",
-        "copies",
-        "read",
-        "commit",
-        "two-changes",
-        "overwrite",
-        "leader",
-        "older-term",
-        "old-majority",
-        "joint",
-        "lease",
-    ]
-)
 @pytest.mark.parametrize("way", WAYS)
 def test_each_way_finds_its_moment_and_leaves_nothing_behind(way):
     for seed in range(12):
@@ -136,6 +119,7 @@ def test_an_ambush_does_not_wait_for_the_election_of_a_member_that_leads():
         assert world.time() == pytest.approx(0.6)
 
 
+@pytest.mark.slow
 def test_a_kill_can_lose_all_unsynced_writes():
     def recovered(disk, seed):
         slow = "disk: {targets: store-1, way: slow, by: 5s}, for: 600ms"

@@ -54,7 +54,6 @@ def test_a_node_is_cordoned_as_long_as_a_cordon_is_listed(cluster, action, first
     assert (cordoned(cluster), cluster.faults()) == ([], [])
 
 
-@pytest.mark.fast
 def test_a_run_takes_over_a_cordon_that_ends_during_its_drain(cluster):
     cluster.fault("cordon", "worker-0", lasting="5s")
     timeline = "[{drain: worker-0}, {await: node worker-0 is cordoned, within: 1s, at: 10s}]"

@@ -64,7 +64,6 @@ def played(request):
     return run, evaluate(run, scenario.checks)
 
 
-@pytest.mark.fast
 def test_evictions_are_repeated_until_the_budget_has_let_each_pod_go(played):
     run, _ = played
     fault = run.strikes[0]

@@ -138,7 +138,6 @@ def evicted(run):
     return sorted({each["involvedObject"]["name"] for each in events if each["reason"] == "Evicted"})
 
 
-@pytest.mark.fast(percent=80)
 @pytest.mark.parametrize(("percent", "victims"), [(80, 0), (120, 1)])
 def test_a_disk_is_filled_by_its_limit(percent, victims):
     assert len(evicted(litmus("disk-fill", FILL_PERCENTAGE=percent))) == victims
@@ -152,7 +151,6 @@ def test_a_hog_puts_its_node_under_pressure_and_leaves_no_pod():
     assert [each.type for each in run.events if each.object["metadata"]["name"] == victim][-1] == "DELETED"
 
 
-@pytest.mark.fast(value=20000)
 @pytest.mark.parametrize(
     ("variable", "value", "mebibytes"),
     [("MEBIBYTES", 20000, 7168), ("PERCENTAGE", 100, 7168), ("MEBIBYTES", 500, 500)],

@@ -79,7 +79,6 @@ def test_the_seed_determines_which_hosts_an_amount_means() -> None:
     in_cluster(body)
 
 
-@pytest.mark.fast
 def test_roles_are_looked_up_when_the_target_is_resolved() -> None:
     async def body(world: SimWorld, resolve: Resolve) -> None:
         (leader,) = await resolve("leader:store")

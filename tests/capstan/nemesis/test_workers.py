@@ -103,7 +103,6 @@ def test_a_run_in_a_simulated_cluster_finds_a_worker_as_its_user_has_left_it(act
     assert {each.outcome == "ok" for each in run.operations if each.start < end} == {is_answered}
 
 
-@pytest.mark.fast
 def test_an_idle_container_ends_with_0_as_a_real_one_does():
     run, _ = play({"idle": "pod:web", "for": "4s"}, at_least="1%")
     container = container_of(run)

@@ -43,7 +43,6 @@ def result(tmp_path_factory):
     return capstan.run(folder / "s.yaml", world="sim", out=folder / "run")
 
 
-@pytest.mark.fast
 @pytest.mark.parametrize("table", TABLES)
 def test_rows_are_flat_documented_and_the_same_from_the_folder(result, table):
     rows = result.rows(table)
@@ -99,7 +98,6 @@ def test_secret_values_are_masked_also_if_only_a_manifest_has_them(result):
         assert shown == {"seen": "it is ***", "password": "***", "token": 34, "n": {"token": "***"}}
 
 
-@pytest.mark.fast
 def test_export_writes_every_table_or_prints_one(result, tmp_path, capsys):
     assert main(["export", str(result.folder), "--out", str(tmp_path)]) == 0
     assert capsys.readouterr().out.split() == [str(tmp_path / f"{name}.csv") for name in TABLES]

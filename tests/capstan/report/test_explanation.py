@@ -77,6 +77,7 @@ def said(run, verdict=FAILED):
 # ── an application that does not start ──
 
 
+@pytest.mark.slow
 def test_the_terminal_advises_quotes_for_a_manifest_that_lacks_them():
     scenario, run = broken()
     run = replace(run, meta=replace(run.meta, problem="env[0].name: Invalid value: false: must be of type string"))
@@ -323,6 +324,7 @@ def test_the_reason_is_more_than_the_name_of_the_check():
     assert f"Violated availability: {sentence}" in read_page(render_report(run, verdict)).text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("outcome", ["fail", "unknown"])
 def test_a_bad_request_has_one_name_and_one_count(outcome):
     run = asked("api", "HTTP 500", shop().strikes[0].since, 999)

@@ -92,7 +92,6 @@ def test_a_run_in_a_round_of_the_gym_names_no_root_in_a_manifest(case):
     assert said(replace(run, meta=replace(run.meta, in_gym_round=True))) == said(without_reasons(run))
 
 
-@pytest.mark.fast
 def test_a_restart_that_does_not_come_waits_for_the_grace_period():
     probe = "livenessProbe: {httpGet: {port: 80}, periodSeconds: 1, failureThreshold: 1}"
     rest = "steadyState: [pods app=web ready = 2]\nsettle: 0s\nchecks: [faults-hit]\ntimeline:\n"

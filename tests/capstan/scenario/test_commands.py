@@ -100,6 +100,7 @@ def test_where_it_cannot_be_written(folder: Path, capsys: pytest.CaptureFixture[
     )
 
 
+@pytest.mark.slow
 def test_the_schema_is_written(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["scenario", "schema"]) == 0
     assert json.loads(capsys.readouterr().out)["title"] == "Capstan scenario"

@@ -117,6 +117,7 @@ def test_shipped_scenarios_fit_the_schema(file: Path) -> None:
     assert errors(yaml.load(file.read_text(), getattr(yaml, "CSafeLoader", yaml.SafeLoader))) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", files.listed().values(), ids=lambda file: file.stem)
 def test_shipped_scenarios_are_read_without_a_problem(file: Path) -> None:
     assert files.load(file, CHECKS).name == file.stem
@@ -125,6 +126,7 @@ def test_shipped_scenarios_are_read_without_a_problem(file: Path) -> None:
 STORY = {"capstan": 1, "checks": ["one-leader-per-term"]}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("action", ACTIONS)
 def test_the_schema_knows_every_action(action: str) -> None:
     found = errors({**STORY, "timeline": [{action: {"nonsense": 1}}]})

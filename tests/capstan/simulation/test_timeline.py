@@ -57,6 +57,7 @@ def play(timeline, stride, inputs=LATER):
     return timeline.recorder.digest()
 
 
+@pytest.mark.slow
 def test_neither_the_turns_nor_a_repetition_change_the_digest(timeline_in, tmp_path):
     rng = Random(0)
     whole, cut, repeated = timeline_in("whole"), timeline_in("cut"), timeline_in("repeated")
@@ -73,6 +74,7 @@ def test_neither_the_turns_nor_a_repetition_change_the_digest(timeline_in, tmp_p
         assert (tmp_path / "repeated" / file).read_bytes() == (tmp_path / "whole" / file).read_bytes(), file
 
 
+@pytest.mark.slow
 def test_a_repetition_ends_before_the_inputs_of_its_last_instant_and_notices_another_run(timeline_in, tmp_path):
     play(timeline_in("first"), lambda: END)
     earlier, other = timeline_in("earlier"), timeline_in("other", seed=2)

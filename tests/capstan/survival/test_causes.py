@@ -55,6 +55,7 @@ def found(folder, fault, options=(), **workloads):
     return {each.full_id.replace("/web.", "/"): each for each in shown}
 
 
+@pytest.mark.slow
 def test_the_strategy_is_named_unless_the_pod_has_to_stop_first(tmp_path):
     findings = found(
         tmp_path,
@@ -92,6 +93,7 @@ def test_a_setting_that_lets_a_hang_last_for_minutes_is_a_flaw(tmp_path):
     assert findings["slow-readiness-probe/ready"].patch_helped
 
 
+@pytest.mark.slow
 def test_an_initial_delay_is_a_flaw_unless_the_program_needs_it(tmp_path):
     late = alone(STORE | probe("readiness", initialDelaySeconds=90))
     findings = found(tmp_path, "kill", {"start_times": {"slow/web": 80.0}}, quick=late, slow=late)
@@ -103,11 +105,13 @@ def test_a_toleration_of_everything_keeps_the_pod_on_a_lost_node(tmp_path):
     assert set(findings) == {"long-toleration/a", "single-instance/a"}
 
 
+@pytest.mark.slow
 def test_a_hook_sleeps_also_after_a_command_that_the_simulator_does_not_know(tmp_path):
     draining = hook("sh", "-c", "curl -X POST --unix /tmp/admin http://localhost/fail; sleep 5")
     assert found(tmp_path, "delete", a=deployment(container=HASTY | draining)) == {}
 
 
+@pytest.mark.slow
 def test_a_workload_that_does_not_start_has_its_reason(tmp_path):
     app = application(
         *(deployment(container=CAREFUL), service(), claim()),

@@ -236,6 +236,7 @@ def cut(folder, *objects, kinds, bench=apps.SimulatedBench, **options):
     return study(apps.application(*objects), options, plan.Wishes(kinds, "worker-0"), bench(folder))
 
 
+@pytest.mark.slow
 def test_a_zone_leaves_each_kind_of_workload_to_its_own_fate(tmp_path):
     nightly = apps.obj("batch/v1", "CronJob", "nightly", spec={"schedule": "0 3 * * *"})
     nightly["spec"]["jobTemplate"] = {"spec": apps.job(app="nightly")["spec"]}

@@ -87,6 +87,7 @@ def rows(name, count):
     return {"list": {"elements": [{name: f"v{number}"} for number in range(count)]}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("selector", [{}, {"selector": {"matchLabels": {"b": "none"}}}])
 def test_a_large_matrix_is_refused_before_its_rows_are_built(monkeypatch, selector):
     merged, merge = [], application_sets.merge

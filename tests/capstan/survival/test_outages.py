@@ -113,7 +113,6 @@ def test_a_budget_over_a_jobs_pod_blocks_the_drain_wherever_that_pod_lies(jobs_n
     assert verdict_of(tmp_path / "drain-web.yaml").outcome == "violated"
 
 
-@pytest.mark.fast
 def test_a_hang_is_blamed_on_what_lets_it_last(tmp_path):
     late = {"livenessProbe": {"httpGet": {"port": 80}, "initialDelaySeconds": 40, "periodSeconds": 4}}
     store = deployment(replicas=1, container=CAREFUL | late | {"image": "example/mysql"})
@@ -135,7 +134,6 @@ def test_a_hang_is_blamed_on_what_lets_it_last(tmp_path):
     assert survival.left_down == ("web.unwatched", "web.store")
 
 
-@pytest.mark.fast
 def test_clients_on_the_nodes_suffer_a_local_traffic_policy(tmp_path):
     agents = deployment(kind="DaemonSet", container=CAREFUL)
     del agents["spec"]["replicas"]
@@ -144,7 +142,6 @@ def test_clients_on_the_nodes_suffer_a_local_traffic_policy(tmp_path):
     assert survival.table["rollout"]["web"].harm.share == 1.0
 
 
-@pytest.mark.fast
 def test_a_stated_start_holds_with_a_probe_too_and_is_no_assumption(tmp_path):
     pair = (deployment(replicas=1, container=CAREFUL, strategy={"type": "Recreate"}), service())
     app = application(*inside("slow", *pair), *inside("usual", *pair))
@@ -274,7 +271,6 @@ def test_a_grace_period_that_outlasts_the_run_is_named(tmp_path):
     assert [each.field for each in survival.flaws] == ["spec.template.spec.terminationGracePeriodSeconds"]
 
 
-@pytest.mark.fast(fault="kill", seed=0)
 @pytest.mark.parametrize(
     ("fault", "objects", "text"),
     [

@@ -326,6 +326,7 @@ def test_a_default_password_of_a_chart_is_known_without_its_name(chart):
     assert sources.output.file("application.yaml", "args: [orders]") == "args: [orders]"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("field", ["env", "args", "command"])
 def test_a_file_with_a_literal_value_is_listed_under_any_name(field):
     given = [{"name": "PLACE", "value": "Zq8marked"}] if field == "env" else ["Zq8marked"]

@@ -42,6 +42,7 @@ VALID = {
 }
 
 
+@pytest.mark.slow
 def test_valid_manifests_start_and_answer(tmp_path):
     bare = obj("v1", "Pod", "bare", spec={"containers": [{"name": "a", "image": "nginx", **MOUNT}], **TOKEN})
     objects = [bare, service("ranged", app="token", type="LoadBalancer", loadBalancerSourceRanges=["10.1.0.0/0"])]

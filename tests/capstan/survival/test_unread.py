@@ -112,6 +112,7 @@ def test_an_operators_pods_are_counted_and_what_decides_nothing_is_not_missed(su
     assert describe(survive(files)).startswith("SURVIVES  Tried 1 of 2 workloads. ")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fail_on", ["", "down"])
 def test_every_format_has_the_count_and_the_part(survive, fail_on):
     answer = survive(FOREIGN, fail_on=fail_on)

@@ -49,6 +49,7 @@ def variant(setting):
     return varied.scenarios(base, [varied.parse_field(setting)], CHECKS, lambda scenario: None)[-1].scenario
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "read", "expected"),
     [
@@ -121,6 +122,7 @@ def test_values_are_numbers_if_their_unit_is_clear(values, numbers):
     assert varied.parse_field(f"a={values}").numbers == numbers
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "said"),
     [

@@ -136,6 +136,7 @@ def test_masters_have_one_role_each_for_the_whole_file_or_their_names(second, ro
     assert [target for target in targets if "one of followers" not in target] == saved
 
 
+@pytest.mark.slow
 def test_the_shipped_scenarios_are_listed_in_groups_of_a_readable_size():
     sizes = Counter(scenario["group"] for scenario in catalogue())
     assert sizes["Applications and their traffic"]

@@ -232,7 +232,6 @@ def test_a_failed_request_leads_to_the_mistake_in_its_service():
     assert "you created" not in explainer.explain("op/0").headline
 
 
-@pytest.mark.fast
 def test_a_pod_that_keeps_a_mistake_after_its_repair_is_named(cluster):
     def database(port):
         spec = pod("x")["spec"]
@@ -292,7 +291,6 @@ def test_a_fault_of_all_apiservers_is_in_force():
         assert len(cluster.why("deployment/web").in_force) == 1
 
 
-@pytest.mark.fast
 def test_the_output_of_a_probe_stays_out_of_the_answer(cluster):
     probe = {"exec": {"command": ["sh", "-c", "echo $DB_PASSWORD; exit 3"]}}
     cluster.apply(needing("talkative", env=[{"name": "DB_PASSWORD", "value": "canary"}], readinessProbe=probe))

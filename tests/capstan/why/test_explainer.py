@@ -102,8 +102,6 @@ def actions(answer):
     return [step.facts["action"] for step in answer.steps if step.rule == "fault"]
 
 
-@pytest.mark.fast(wait=["holds the rollout", "finds no node"])
-@pytest.mark.fast(subject=["big", "held", "master-1"])
 @pytest.mark.parametrize(
     ("story", "subject", "headline", "wait", "faults"),
     [
@@ -145,7 +143,6 @@ def test_a_write_that_hangs_is_followed_to_both_lost_members():
         assert actions(explainer.explain(f"op/{number}")) == ["kill", "pause"]
 
 
-@pytest.mark.fast(story=["lost node", "no manager", "no scheduler", "no workers"])
 @pytest.mark.parametrize("story", STORIES)
 def test_every_subject_has_an_answer_at_every_time(story):
     explainer, evidence, at = played(story)

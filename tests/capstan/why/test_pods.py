@@ -202,7 +202,6 @@ def test_the_sentences_of_a_machine_that_fails(rule):
     assert sentence(Decision("Pod/default/web", rule, facts)) == OF_MACHINES[rule]
 
 
-@pytest.mark.fast
 def test_every_rule_has_its_sentence(decisions):
     assert {*SAID, *OUTSIDE_THE_RUN, *UNDER_PRESSURE, *SHORT_OF_CPU, *OF_MACHINES} == pod_words.SENTENCES.keys()
     for rule, pattern in SAID.items():

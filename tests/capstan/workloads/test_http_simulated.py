@@ -123,7 +123,6 @@ def test_a_server_on_a_machine_that_is_off_does_not_answer():
     assert seen(run, run.strikes[0].since + 0.01, run.strikes[0].until).keys() == {"no answer within 1 s"}
 
 
-@pytest.mark.fast
 @pytest.mark.parametrize(("image", "options"), [("nginx", "path: /cart"), ("nginx", "text: hello"), ("python", "")])
 def test_a_guess_makes_the_verdict_unknown_until_it_is_accepted(image, options):
     run, verdict = play(workloads=clients(options), image=image + (", args: [python, serve.py]" if not options else ""))
@@ -228,7 +227,6 @@ def test_an_answer_of_a_pod_that_the_observer_sees_late_is_held_against_its_mani
     assert verdict.outcome == outcome
 
 
-@pytest.mark.fast
 @pytest.mark.parametrize(
     "timeline",
     [

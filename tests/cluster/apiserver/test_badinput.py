@@ -91,6 +91,7 @@ def ask(kind: str, verb: str, body: Any) -> list[str]:
     return said
 
 
+@pytest.mark.slow
 @settings(max_examples=examples(60), deadline=None, suppress_health_check=list(HealthCheck))
 @given(st.sampled_from(sorted(KINDS)), st.sampled_from(VERBS + SUBVERBS), bodies)
 def test_any_body_on_any_verb(kind: str, verb: str, body: Any) -> None:

@@ -96,6 +96,7 @@ def test_objects_survive_a_machine_that_is_cut_off(seed: int) -> None:
         world.run(story(world))
 
 
+@pytest.mark.slow
 @pytest.mark.costly(seeds=3)
 def test_informers_live_through_the_death_of_every_host(seed: int) -> None:
     async def story(world: SimWorld) -> None:

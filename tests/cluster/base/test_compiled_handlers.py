@@ -8,6 +8,7 @@ from cluster.base.compiled.build import SOURCES
 from cluster.base.installation import ROOT
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", SOURCES)
 def test_a_coroutine_of_a_core_gives_each_type_of_error_its_own_name(source):
     for function in ast.walk(ast.parse((ROOT / source).read_text())):

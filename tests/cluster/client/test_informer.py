@@ -110,6 +110,7 @@ def test_it_does_not_go_back_to_a_lagging_apiserver() -> None:
     simulate(scenario, apiservers=2)
 
 
+@pytest.mark.slow
 @pytest.mark.costly(seeds=3)
 def test_chaos_ends_in_agreement(seed: int) -> None:
     """Crashes, losses, delays and pauses; then calm, and the cache is the store."""

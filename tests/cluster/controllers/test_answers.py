@@ -139,7 +139,6 @@ def test_a_job_backs_off_while_its_pods_fail(cluster):
     expect(cluster, "job/work", "request", "job-backs-off")
 
 
-@pytest.mark.fast
 def test_a_pod_waits_for_a_volume_that_is_attached_to_a_lost_node(cluster):
     size = {"requests": {"storage": "1Gi"}}
     claim = {"storageClassName": "network", "accessModes": ["ReadWriteOnce"], "resources": size}

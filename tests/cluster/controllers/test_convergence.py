@@ -327,11 +327,13 @@ async def _settle(town: Town, leader: Leader) -> None:
     raise AssertionError("it never settled")
 
 
+@pytest.mark.slow
 @pytest.mark.costly(seeds=3)
 def test_random_faults_end_in_the_right_state(seed: int) -> None:
     asyncio.run(live_through(seed, 1200)).settled()
 
 
+@pytest.mark.slow
 def test_the_final_check_finds_wrong_states() -> None:
     """A cluster with one pod too few, and one with an orphan, do not pass."""
     town = asyncio.run(live_through(3, 50))
@@ -360,6 +362,7 @@ async def _blind(seed: int) -> Town:
     return town
 
 
+@pytest.mark.slow
 @pytest.mark.costly(seeds=3)
 def test_nothing_is_collected_because_a_cache_lags(seed: int) -> None:
     asyncio.run(_blind(seed)).settled()

@@ -58,6 +58,7 @@ def test_a_namespace_loses_its_pods_before_anything_else():
     play(scenario)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "deleted"), [(1, 1), (2, 2), (3, 1), (6, 3)])
 def test_a_circle_of_owners_is_deleted_but_waits_for_other_dependents(size, deleted):
     async def scenario(scene, client):

@@ -150,6 +150,7 @@ async def _rollout(cluster: Cluster) -> None:
         town.cancel()
 
 
+@pytest.mark.slow
 def test_a_rollout_survives_a_new_leader() -> None:
     world = simulate(_rollout, apiservers=2)
     assert world.notes("failure") == []

@@ -40,6 +40,7 @@ async def running(real: Real, *nodes: str, replicas: int = 3) -> tuple[Scene, as
     return scene, town
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["Background", "Foreground", "Orphan", ""])
 def test_propagation_policies(way: str) -> None:
     """The order in which a Deployment, its ReplicaSet and pods are deleted. The default is Background."""

@@ -3,6 +3,8 @@
 from collections.abc import Awaitable, Callable
 from itertools import pairwise
 
+import pytest
+
 from cluster.api import meta
 from tests.cluster.apiserver.cluster import deployment
 from tests.cluster.apiserver.real import Object, Real, on_real_store, pause
@@ -30,6 +32,7 @@ def rolled_out(scene: Scene, image: str, replicas: int) -> Callable[[], Awaitabl
     return holds
 
 
+@pytest.mark.slow
 def test_old_revisions_are_kept_up_to_the_limit() -> None:
     """revisionHistoryLimit 2: four images, two old ReplicaSets; going back to one of them is a new revision of it."""
 

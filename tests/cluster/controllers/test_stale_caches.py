@@ -34,6 +34,7 @@ def test_a_new_leader_does_not_wait_for_the_periodic_bookmark(monkeypatch):
     on_real_store(scenario)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("live", "ready"), [(True, "True"), (False, "Unknown")])
 def test_a_node_is_not_lost_because_the_watch_of_leases_lags(live, ready, monkeypatch):
     if not live:

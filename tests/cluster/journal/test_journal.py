@@ -1,5 +1,6 @@
 """Journals: digests, files whose end was cut off, merging by Lamport time."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -8,6 +9,7 @@ from cluster.journal.records import Digest, Reader, frame, merge, read
 RECORDS = st.lists(st.tuples(st.floats(0, 10), st.integers(0, 50), st.sampled_from("ab"), st.just(1), st.text()))
 
 
+@pytest.mark.slow
 @given(RECORDS, st.integers(0, 200))
 def test_a_torn_tail_ends_the_file(records: list[tuple[object, ...]], cut: int) -> None:
     data = b"".join(frame(r) for r in records)

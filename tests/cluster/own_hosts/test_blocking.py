@@ -182,6 +182,7 @@ def test_an_endless_iterator_in_a_builtin_is_ended(tmp_path, monkeypatch):
     assert f"node.py:10: {SPINS}" in run(tmp_path, program("sum(itertools.count())")).reason
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("on_main_thread", [True, False])
 @pytest.mark.parametrize("line", ["queue.Queue().get()", "swallow(lambda: any(False for _ in iter(int, 1)))"])
 def test_a_file_that_blocks_while_it_is_loaded_is_refused(tmp_path, line, on_main_thread):

@@ -44,6 +44,7 @@ SILENCING = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", SILENCING, ids=str)
 def test_why_leads_from_a_suspicion_to_the_fault(tmp_path, fault):
     result = run(tmp_path, DETECTOR, add=THREE, timeline=[{"wait": "1s"}, {**fault, "for": "1.5s"}], duration="4s")

@@ -19,6 +19,7 @@ LOGGED = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("line", LOGGED)
 def test_each_host_has_its_own_loggers(tmp_path, capsys, line):
     before = list(logging.root.handlers), logging.root.level, logging.root.manager.disable

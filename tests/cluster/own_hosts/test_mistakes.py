@@ -43,6 +43,7 @@ WHILE_RUNNING = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("line", WHILE_RUNNING)
 def test_a_mistake_ends_its_host_and_names_the_line(tmp_path, line):
     result = run(tmp_path, f"async def run(host):\n    if host.name == 'node-1' and host.boot == 1:\n        {line}\n")
@@ -94,6 +95,7 @@ def test_exceptions_that_the_program_takes_or_outruns_are_no_mistakes(tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_a_loop_that_only_yields_or_swallows_every_error_is_stopped_too(tmp_path):
     code = """
     async def run(host):

@@ -56,6 +56,7 @@ def _send(host: Host, to: str) -> None:
     host.bus.send(to, "hop", None)
 
 
+@pytest.mark.slow
 def test_priorities_find_an_order_that_random_latency_does_not_in_as_many_runs() -> None:
     assert sum(found(seed, "")[0] for seed in range(RUNS)) == 0
     assert sum(found(seed, "pct:2:5")[0] for seed in range(RUNS)) >= 3

@@ -40,7 +40,6 @@ def said(run):
     return [event for event in events if event["reason"] == "SimulatorGuess"]
 
 
-@pytest.mark.fast
 def test_what_the_simulator_follows_has_the_real_verdict():
     given, run = played("followed")
     assert answers(Grounds(run).run, FOLLOWED) == right_answers(FOLLOWED)

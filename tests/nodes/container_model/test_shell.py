@@ -53,6 +53,7 @@ NOT_FOLLOWED = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("script", "words"), NOT_FOLLOWED.items(), ids=range(len(NOT_FOLLOWED)))
 def test_it_names_what_it_does_not_follow(script, words):
     assert words in sh(script).not_followed

@@ -136,7 +136,6 @@ def test_a_wrong_digest_leaves_nothing(host, part, capsys):
     assert [*local_registry().references(), *local_registry().root.glob("layers/*")] == []
 
 
-@pytest.mark.fast
 def test_plain_http_needs_loopback_or_the_flag(host, monkeypatch, capsys):
     monkeypatch.setattr(transport, "is_loopback", lambda url: False)
     monkeypatch.setattr(transport.urllib.request, "getproxies", dict)

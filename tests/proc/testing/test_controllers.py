@@ -53,7 +53,6 @@ def in_namespace(obj, namespace, **meta):
     return {**obj, "metadata": {**obj["metadata"], "namespace": namespace, **meta}}
 
 
-@pytest.mark.fast
 def test_owners_collect_and_namespaces_end(cluster):
     cluster.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "mine"}})
     cluster.apply(in_namespace(deployment("web", 2), "mine"))
@@ -66,7 +65,6 @@ def test_owners_collect_and_namespaces_end(cluster):
         cluster.wait("nodes = 7", within=0.1)
 
 
-@pytest.mark.fast
 def test_a_reset_brings_back_what_was_kept_and_nothing_else(cluster):
     def places():
         return {place_of(obj) for obj in cluster.run(cluster.client.list_all(["Event", "Lease"]))["items"]}
@@ -88,7 +86,6 @@ def test_a_reset_brings_back_what_was_kept_and_nothing_else(cluster):
     assert (node["metadata"]["labels"].get("x"), bool(node["spec"].get("unschedulable"))) == (None, False)
 
 
-@pytest.mark.fast
 def test_faults_end_with_their_block_or_with_the_reset(cluster):
     with cluster.api("error", code=503, verbs=["create"], kinds=["Pod"]) as fault:
         cluster.apply(deployment("web"))

@@ -326,6 +326,7 @@ def test_one_of_several_concurrent_creates_at_one_member_succeeds(name: str) -> 
     play(name, scenario)
 
 
+@pytest.mark.slow
 @every_engine("leases")
 def test_keys_are_deleted_when_their_lease_expires(name: str) -> None:
     async def scenario(stage: Stage, found: Store) -> None:
@@ -396,6 +397,7 @@ def test_watches_send_every_event_once_and_in_order(name: str) -> None:
     play(name, scenario)
 
 
+@pytest.mark.slow
 @pytest.mark.costly(seeds=2)
 @every_engine_of_ours("durable", "failover")
 def test_acknowledged_writes_survive_a_power_failure_of_all_members(name: str, seed: int) -> None:
@@ -457,6 +459,7 @@ async def again(store: Store) -> RangeResult:
                 raise
 
 
+@pytest.mark.slow
 @every_engine("durable")
 def test_members_converge_after_a_crash(name: str) -> None:
     async def scenario(stage: Stage, store: Store) -> None:
@@ -506,6 +509,7 @@ def test_a_member_without_a_majority(name: str) -> None:
     play_sim(name, scenario)
 
 
+@pytest.mark.slow
 @every_engine_of_ours("failover")
 def test_the_cap_experiment_confirms_the_guarantees_of_the_engine(name: str) -> None:
     async def scenario(world: SimWorld, store: Store) -> None:

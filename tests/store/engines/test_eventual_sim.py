@@ -28,7 +28,6 @@ def play(scenario: Scenario, seed: int = 1, *, tolerate_exits: bool = False) -> 
 
 
 @pytest.mark.slow
-@pytest.mark.fast(snapshots=5, seed=0)
 @pytest.mark.costly
 @pytest.mark.parametrize("snapshots", [5, 10_000])
 def test_replicas_converge_without_losing_acknowledged_writes(seed: int, snapshots: int) -> None:
@@ -38,6 +37,7 @@ def test_replicas_converge_without_losing_acknowledged_writes(seed: int, snapsho
     assert sum(len(told) for told in tale.seen.values()) > 100
 
 
+@pytest.mark.slow
 @pytest.mark.costly
 def test_a_short_grace_period_and_few_hints_lose_nothing(seed: int) -> None:
     tale = Tale(seed, options={"grace": 1.5, "max_hints": 2}).run()

@@ -191,6 +191,7 @@ def failover(seed: int) -> float:
     return found[0]
 
 
+@pytest.mark.slow
 def test_an_election_takes_longer_than_the_election_timeout() -> None:
     """Old votes are kept into new terms, a candidate that fails waits out a second timeout as a follower, and a vote
     given does not put off the own candidacy; the timeouts are 1.5 to 4.5 s."""

@@ -64,6 +64,7 @@ def test_the_scenario_of_an_error_finds_none_with_its_repair(repair, seed):
     assert [result.finding.outcome for result in evaluate(run, mended.checks).results] == ["ok", "ok"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [1, 2, 3])
 def test_the_log_and_the_disk_stay_bounded_and_survive_a_restart(count, seed):
     async def main():

@@ -85,6 +85,7 @@ def test_events_are_the_differences_between_revisions(steps: list[Any], segment:
             assert events[len(some)].kv.mod_revision > some[-1].kv.mod_revision
 
 
+@pytest.mark.slow
 @settings(max_examples=examples(100), deadline=None)
 @given(STEPS, STEPS, SEGMENTS, SEGMENTS)
 def test_a_loaded_dump_is_the_same_space(before: list[Any], after: list[Any], one: int, other: int) -> None:
@@ -128,6 +129,7 @@ def test_compacting_everything_leaves_nothing_but_what_is_live(steps: list[Any])
     assert len(space.history) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.costly(seeds=2)
 @pytest.mark.parametrize("segment", [1, 7, 64])
 def test_a_long_life(seed: int, segment: int) -> None:

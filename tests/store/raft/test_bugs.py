@@ -127,6 +127,7 @@ def test_the_fuzzer_finds_it(name: str, monkeypatch: pytest.MonkeyPatch) -> None
         play(DICE[name])
 
 
+@pytest.mark.slow
 def test_late_messages_find_the_promise_that_ends_with_its_term(monkeypatch: pytest.MonkeyPatch) -> None:
     BUGS["promise-ends-with-term"].install(monkeypatch)
     with pytest.raises(AssertionError, match="before its promise had ended"):

@@ -341,6 +341,7 @@ def test_every_promise_holds(seed: int) -> None:
     play(seed)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failed", FAILED)
 def test_every_seed_that_ever_failed(failed: int) -> None:
     play(failed)

@@ -228,6 +228,7 @@ def test_the_lease_is_counted_from_the_configured_timeout_however_patient_the_le
     assert node.lease_read(10.0 + ELECTION / 1.25 + 0.001) is None
 
 
+@pytest.mark.slow
 def test_a_leader_that_has_learned_calms_down_as_its_heartbeats_go() -> None:
     network = Network(THREE)
     leader = network.elect("a")

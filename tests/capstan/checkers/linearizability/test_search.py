@@ -273,6 +273,7 @@ def test_long_histories_of_an_atomic_register_fit_the_budget(rng: int, lie: bool
     assert verdict.outcome == ("illegal" if lie else "ok")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rng", range(3))
 def test_many_clients_on_one_register_of_unique_values_take_few_steps(rng: int) -> None:
     """Twenty at a time: the search ends only because it keeps values that are still to be read."""

@@ -117,6 +117,7 @@ def content(monkeypatch):
     return verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CHECKS)
 def test_no_check_is_ok_without_one_of_its_grounds(name, content):
     assert content(name, run()).outcome == "holds"
@@ -163,6 +164,7 @@ def reading(case, value):
     return replace(case, operations=tuple(read))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("outcome", ["ok", "violated"])
 @pytest.mark.parametrize("name", READ_BY)
 def test_every_check_of_an_own_client_rests_on_the_application_and_the_client(name, outcome, monkeypatch):

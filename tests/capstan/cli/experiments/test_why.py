@@ -55,7 +55,6 @@ def test_each_suggested_question_gets_the_suggested_answer(why):
     assert len(json.loads(why("-o json"))) == len(rows)
 
 
-@pytest.mark.fast
 def test_a_time_without_a_subject_lists_what_was_worth_asking_then(why):
     since = lost_node().strikes[0].since
     assert "lost power" not in why(f"--at {since - 0.1:.3f}s")
@@ -74,7 +73,6 @@ def test_a_time_counts_from_the_start_or_back_from_the_end(why):
     assert why(f"node/worker-1 --at {since + 3 - lost_node().meta.seconds:.3f}s") == during
 
 
-@pytest.mark.fast
 @pytest.mark.parametrize(
     ("line", "said"),
     [

@@ -93,7 +93,6 @@ NEVER_REUSED = {
 }
 
 
-@pytest.mark.fast
 def test_a_folder_whose_text_called_names_unique_keeps_its_points(tmp_path):
     lab, folder = shipped_lab("8"), tmp_path / "mine"
     handout.start(lab, "ada", folder)

@@ -150,7 +150,6 @@ def test_a_vote_is_judged_by_the_log_at_its_first_request(log, broken):
     assert found == broken
 
 
-@pytest.mark.fast
 @pytest.mark.parametrize(
     "instead", ["[]", "[AppendReply(m.src, m.dst, self.term, m.index, True)]"], ids=["drop", "refuse"]
 )

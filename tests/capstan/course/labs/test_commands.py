@@ -131,7 +131,6 @@ def test_no_zip_is_written_that_would_fail_at_gradescope(lab, options, text):
     assert not Path("autograder.zip").exists()
 
 
-@pytest.mark.fast
 def test_classroom_50_takes_the_identity_from_its_runner(lab, monkeypatch):
     lab("start 6 mine --student ada")
     solve("mine", "6", "ada")

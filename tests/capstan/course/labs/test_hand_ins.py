@@ -286,7 +286,6 @@ def test_the_names_of_a_roster_reach_the_results(lab, code):
     assert "save it as UTF-8" in lab("grade 'Zoë Šimek' --lab short --key key --roster class.csv", 2)
 
 
-@pytest.mark.fast
 def test_without_student_yaml_the_parameters_are_those_of_the_file(lab):
     students = {str(LAB.parameters_of(name)): name for name in ("in", *"abcdefgh")}
     other = next(name for drawn, name in students.items() if drawn != str(LAB.parameters_of("in")))

@@ -130,14 +130,12 @@ def run_store(folder):
     return capstan.run(text)
 
 
-@pytest.mark.fast(lab=3)
 @pytest.mark.parametrize(("lab", "added"), [(3, {"raft": FORGETFUL}), (4, {}), (5, {}), (13, {}), (14, {})])
 def test_a_raft_is_linearizable_over_restarts(tmp_path, lab, added):
     result = run_store(solution(tmp_path, lab, **added))
     assert result, result.reason
 
 
-@pytest.mark.fast
 def test_a_hunt_draws_only_faults_and_checks_that_a_lab_raft_allows(tmp_path):
     cluster = {"only": "store", "masters": 4, "replace": add_labs({}, [solution(tmp_path, 4)])}
     text = json.dumps({"capstan": 1, "cluster": {"profile": "fast", **cluster}, "nemesis": {"for": "1s"}}, indent=1)

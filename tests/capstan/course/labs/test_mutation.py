@@ -51,7 +51,6 @@ def test_all_mutants_together_meet_the_bar(name, lab):
     assert f"the bar is {95 if shipped_lab(name).scenarios else 98} %" in lab(f"verify {name} --mutants-only")
 
 
-@pytest.mark.fast
 def test_a_mutant_that_only_the_search_catches_is_no_survivor(lab):
     lab("new mine --template 10")
     reference = "mine/reference/proxy.py"

@@ -38,7 +38,6 @@ def test_failures_and_crashes_are_the_same(process, number, changes):
     assert alone.error or alone.search.found
 
 
-@pytest.mark.fast
 def test_workers_share_the_limited_seeds_of_a_trial(process):
     right = solution(process, "2")
     lab = replace(right.lab, trials=["election-cases", "election-run"])

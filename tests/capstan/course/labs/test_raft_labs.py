@@ -191,7 +191,6 @@ def cases_of(lab):
         "votes-for-its-leader",
     ]
 )
-@pytest.mark.fast(name=["goes-back-at-the-next-heartbeat", "follows-every-refusal", "refuses-a-second-copy"])
 @pytest.mark.parametrize("name", RAFTS)
 def test_an_unusual_raft_keeps_its_points(process, name):
     assert findings(process, shipped_lab("4"), RAFTS[name], [*cases_of(shipped_lab("4")), "log-run"]) == []
@@ -204,7 +203,6 @@ def test_unusual_reads_keep_their_points(process, name):
     assert findings(process, shipped_lab("5"), READS[name], ["replicas", *cases, "log-run"]) == []
 
 
-@pytest.mark.fast
 def test_a_raft_with_a_log_keeps_its_points_in_the_first_lab(process):
     lab = replace(shipped_lab("3"), checks=shipped_lab("2").checks)
     assert findings(process, lab, RAFTS["votes-resent"], shipped_lab("2").trials) == []

@@ -37,7 +37,6 @@ def test_only_a_broken_rule_of_safety_limits_the_points(lab, check, is_limited):
     assert ("ada: 30 of 100" in text, "the rubric safety (minus" in text) == (is_limited, is_limited)
 
 
-@pytest.mark.fast
 def test_a_harmless_mistake_does_not_hide_a_stale_read_from_the_search():
     lab = shipped_lab("12")
     parameters = lab.parameters_of("ada")
@@ -49,7 +48,6 @@ def test_a_harmless_mistake_does_not_hide_a_stale_read_from_the_search():
     assert re.findall(r"broken: (\S+):", grade_text(grade, None)) == ["answers-resume", "one-order"]
 
 
-@pytest.mark.fast
 @pytest.mark.usefixtures("short")
 def test_a_folder_keeps_its_rubric_unless_the_teacher_names_one(lab):
     lab("start short old --student ada")

@@ -170,6 +170,7 @@ def test_the_column_of_a_gradebook_is_never_guessed(titles, wanted, found):
         column_for(shipped_lab("3"), roster, wanted)
 
 
+@pytest.mark.slow
 def test_a_hand_in_without_one_solution_keeps_its_cell_and_a_replaced_mark_is_named(grade):
     twice = {f"lovelaceada_11_50{n}_lab{n}.zip": zipped(solution("ada")) for n in (1, 2)}
     both = {"müllerbo_12_503_cache.py": "", "müllerbo_12_504_final.zip": zipped(solution("bo"))}

@@ -56,6 +56,7 @@ def refused(action, fields, monkeypatch):
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("action", "name"), AIMED)
 def test_advice_leads_to_an_entry_that_is_accepted(action, name, monkeypatch):
     for target in TARGETS:

@@ -260,6 +260,7 @@ def test_old_updates_are_merged() -> None:
     assert {"f:k", "f:k0", "f:k5"} <= set(rows[0]["fieldsV1"]["f:data"])
 
 
+@pytest.mark.slow
 @given(DEPLOYMENTS, DEPLOYMENTS, DEPLOYMENTS)
 def test_owned_fields_exist_and_include_the_last_apply(one: Object, two: Object, three: Object) -> None:
     live = first(one)

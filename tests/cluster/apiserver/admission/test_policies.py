@@ -180,6 +180,7 @@ def test_what_decides_does_not_decide_about_itself() -> None:
     assert judged(review_of(config_map("c")), held, binding()) != ""
 
 
+@pytest.mark.slow
 def test_steps_are_bounded() -> None:
     endless = "object.all(a, object.all(b, object.all(c, a + b + c >= 0)))"
     with pytest.raises(BudgetExceeded):

@@ -176,6 +176,7 @@ CASES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_answers(name):
     browse(lambda browser: check_cases(browser, CASES[name]))
