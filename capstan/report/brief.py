@@ -86,7 +86,7 @@ def _faults(run: Run) -> list[str]:
     if not faults:
         changes = sum(event.role == "change" for event in run.moments)
         return [f"The timeline made {counted(changes, 'change')}." if changes else "No fault struck."]
-    first = _named(faults[0])
+    first = _named(min(faults, key=lambda fault: fault.since))  # a drain is listed only when it has ended
     if len(faults) == 1:
         return [f"The fault was {first}.", "One fault struck."]
     spans = [(each.since, fault_end(each, run) - each.healing) for each in faults if not each.did("started")]

@@ -224,6 +224,7 @@ def _assemble(given: Mapping[str, YamlPart], part: YamlPart, reading: ParseConte
         seconds=seconds,
         settle=plain.get("settle", TOP["settle"].default),
         states_settle="settle" in given,
+        states_duration="duration" in given,
         checks=_checks(given["checks"], reading) if "checks" in given else (),
         stand_ins=tuple(plain.get("standIns", ())),
         real_images=plain.get("realImages", False),

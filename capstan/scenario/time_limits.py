@@ -5,12 +5,17 @@ node are replaced after 6 minutes, a disk is taken from it after 6 more, and a c
 
 from dataclasses import replace
 
+from capstan.scenario.actions import ACTIONS
 from capstan.scenario.model import Scenario, SteadyState, Step
+from capstan.scenario.semantics import minimum_duration, walk_steps
+from cluster.config import timers
 
 _REACTION = 900.0
 """Seconds in which Kubernetes has reacted to any single fault."""
 _START = 180.0
 """Before the timeline no node is lost, but a pod that waits for another may crash four times."""
+_REPLACEMENT = 30.0
+"""Seconds in which the replacement of an evicted pod usually becomes ready."""
 _UNSTATED_STEP, _UNSTATED_STEADY = Step("", ""), SteadyState()
 
 
@@ -18,9 +23,38 @@ def with_time_limits(scenario: Scenario, profile: str) -> Scenario:
     """Returns the scenario as it runs in a cluster with this profile."""
     if profile == "fast":
         return scenario
+    if awaits_failover(scenario):
+        seconds = minimum_duration(scenario.timeline) + _failover_seconds(scenario, profile)
+        scenario = replace(scenario, seconds=max(scenario.seconds, seconds))
     return replace(
         scenario, steady=_steady(scenario.steady), warm_up=_steps(scenario.warm_up), timeline=_steps(scenario.timeline)
     )
+
+
+def awaits_failover(scenario: Scenario) -> bool:
+    """Returns whether the file asks about a failover, and leaves open for how long its faults last."""
+    if scenario.states_duration or scenario.nemesis is not None:
+        return False
+    steps = list(walk_steps(scenario.timeline))
+    if any(step.action in ("heal", "await") for step in steps):
+        return False
+    has_open_fault = any(ACTIONS[step.action].reversible and not step.lasting and not step.until for step in steps)
+    return has_open_fault and any(check.check == "failover" for check in scenario.checks)
+
+
+def _failover_seconds(scenario: Scenario, profile: str) -> float:
+    timing, needed = timers.timing_for(profile, scenario.shape.timers), 0.0
+    for check in scenario.checks:
+        if check.check != "failover":
+            continue
+        if check.options.get("workload"):
+            delay, margin = timers.NODE_EVICTED, _REPLACEMENT
+        elif check.options.get("role", "store") == "store":
+            delay, margin = timers.STORE_ELECTED, 0.0
+        else:
+            delay, margin = timers.LEADER_REPLACED, timing.leader_retry
+        needed = max(needed, margin + sum(count * timers.value_of(timing, name) for name, count in delay.items()))
+    return needed
 
 
 def _steady(steady: SteadyState) -> SteadyState:

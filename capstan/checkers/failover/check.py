@@ -45,6 +45,7 @@ from cluster.base.errors import StatusError
 NAME = "failover"
 NODE_LEASE_NAMESPACE = "kube-node-lease"
 _MANAGER = "kube-controller-manager"
+_TOO_SOON = "the run ended before a successor was due, so give it a longer `duration`"
 
 
 class _Cause(IntEnum):
@@ -135,7 +136,11 @@ def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) 
         report.hosts += [old, *struck_by([fault])]
         head = f"{fault.name} at {since:.3f} s took away {old}, the leader of {role}"
         if after is None:
-            report.add(f"{head}; no new leader was elected", True)
+            watched = _watched_after(run, since)
+            is_late = watched > (leader_timeout(run, role, since) if within is None else within)
+            report.add(f"{head}; no new leader was elected" if is_late else f"{head}; {_TOO_SOON}", is_late)
+            if not is_late:
+                report.undecided.append(report.sentences[-1])
             report.record_max("seconds", None)
             report.record_max("firstWrite", None)
             continue
@@ -156,6 +161,10 @@ def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) 
         report.add(f"{sentence} (expected: an election within {within:g} s)" if is_late else sentence, is_late)
         if after[0] > healed > since + leader_timeout(run, role, since):  # the faults have kept it from its time
             report.undecided.append(sentence)
+
+
+def _watched_after(run: Run, since: float) -> float:
+    return run.meta.phases.get("settle", (0.0, run.meta.seconds))[1] - since
 
 
 def _healing_after(run: Run, since: float) -> float:
@@ -398,11 +407,14 @@ def _check_pod_steps(
         if seconds is not None:
             report.add(f"{head} {seconds:.3f} s after the fault{expected}", bound is not None and seconds > bound)
             continue
-        watched = run.meta.phases.get("settle", (0.0, run.meta.seconds))[1] - fault.since
+        watched = _watched_after(run, fault.since)
         is_late = bound is not None and watched > bound
         report.add(f"{head} was not seen in the {watched:.1f} s after the fault{expected}", is_late)
         if is_last and not is_late:
             report.undecided.append(f"{report.sentences[-1]}, so the outage is not known")
+    if outage.is_unreported and "running" not in outage.steps:
+        report.undecided.append(f"{report.sentences[-1]}, but its kubelet could not report when it was ready again")
+        report.lacking |= {"running", "outage"}
 
 
 # ── outages ──────────────────────────────────────────────────────────────────────────────────────────────────

@@ -1,8 +1,8 @@
 """The steps by which a killed container or a deleted pod comes back, beside what the timers predict.
 
-All times count from the fault, and are those at which the run's observer saw the change. A step has no prediction if
-it depends on more than the timers: on a probe, on a fault that holds the container down, on another fault, or
-on a change of the timeline.
+All times count from the fault, and are those at which the run's observer saw the change. Only a restart that its
+kubelet could not report has the time of that kubelet's journal. A step has no prediction if it depends on more than
+the timers: on a probe, on a fault that holds the container down, on another fault, or on a change of the timeline.
 """
 
 import math
@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from capstan.checkers.failover.lost_hosts import timing_of
 from capstan.checkers.failover.timeline import SLACK, Object, starting_seconds
 from capstan.checkers.fault_windows import fault_end, hitting
+from capstan.checkers.object_checks import journal_events
 from capstan.history.run import InjectedFault, ObjectEvent, Run
 from cluster.api import meta, views
 from cluster.config.spec import Timing
@@ -32,6 +33,8 @@ class PodOutage:
     steps: tuple[str, ...]
     seen: dict[str, float] = field(default_factory=dict)
     latest: dict[str, float] = field(default_factory=dict)
+    is_unreported: bool = False
+    """Whether the API learned of the restart only much later, as after an outage of the control plane."""
 
 
 def restart_counts(pod: Object) -> dict[str, int]:
@@ -95,6 +98,8 @@ def _outage(
     else:
         steps, times, latest = _OF_CONTAINER, _after_kill(pod, changes), _predict_restart(run, fault, pod)
         heir = pod
+        if unreported := _unreported_restart(run, fault, pod, times[RESTARTED]):
+            return unreported
         if times["running"] is None and any(meta.deleting(each.object) for each in changes):
             latest = {}  # a rollout, for example, has taken it away first
     endpoints = _endpoint_times(slices, fault.since, pod, heir, times)
@@ -127,6 +132,21 @@ def _after_kill(before: Object, events: Sequence[ObjectEvent]) -> _Times:
         RESTARTED: _first(events, lambda pod: has_new_attempt(pod) and all_run(pod)),
         "running": _first(events, lambda pod: has_new_attempt(pod) and all_run(pod) and views.pod_ready(pod)),
     }
+
+
+def _unreported_restart(run: Run, fault: InjectedFault, pod: Object, shown: float | None) -> PodOutage | None:
+    """Returns the outage of a pod whose containers ran again long before the API has `shown` that."""
+    if shown is None:
+        return None
+    starts: dict[str, float] = {}
+    for time, _, note, _ in journal_events(run, "container"):
+        if fault.since <= time <= shown and note.get("state") == "running" and note.get("pod") == meta.key_of(pod):
+            starts.setdefault(note["id"].rpartition("/")[0], time)
+    restarted = max(starts.values(), default=shown)
+    if shown - restarted <= timing_of(run).request_timeout + 2 * SLACK:
+        return None
+    steps = (RESTARTED, "running") if _is_ready_at_once(pod) else (RESTARTED,)
+    return PodOutage(pod, steps, dict.fromkeys(steps, restarted - fault.since), is_unreported=True)
 
 
 def _owner(pod: Object) -> Mapping[str, str]:

@@ -37,11 +37,18 @@ def objects_at(events: Iterable[ObjectEvent], time: float) -> ObjectCache:
 
 def replicas(pods: Iterable[Object]) -> list[Replicas]:
     """Groups the pods. The user's own come before those of kube-system."""
-    groups: dict[tuple[str, str], list[Object]] = {}
+    groups: dict[tuple[object, ...], list[Object]] = {}
     for pod in sorted(pods, key=lambda pod: (meta.namespace_of(pod) == "kube-system", meta.key_of(pod))):
         owner = (meta.controller_of(pod) or pod["metadata"]).get("uid", "")
-        groups.setdefault((owner, pod_status(dict(pod))), []).append(pod)
+        groups.setdefault((owner, pod_status(dict(pod)), *_exit_codes(pod)), []).append(pod)
     return [Replicas(group[0], len(group)) for group in groups.values()]
+
+
+def _exit_codes(pod: Object) -> Iterator[int]:
+    for status in container_statuses(pod):
+        ended = (status.get("state") or {}).get("terminated") or (status.get("lastState") or {}).get("terminated")
+        if ended:
+            yield ended.get("exitCode", 0)
 
 
 def unwell(objects: ObjectCache, run: Run, scope: Scope) -> list[Replicas]:
