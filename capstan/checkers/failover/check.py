@@ -45,7 +45,6 @@ from cluster.base.errors import StatusError
 NAME = "failover"
 NODE_LEASE_NAMESPACE = "kube-node-lease"
 _MANAGER = "kube-controller-manager"
-_TOO_SOON = "the run ended before a successor was due, so give it a longer `duration`"
 
 
 class _Cause(IntEnum):
@@ -136,13 +135,8 @@ def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) 
         report.hosts += [old, *struck_by([fault])]
         head = f"{fault.name} at {since:.3f} s took away {old}, the leader of {role}"
         if after is None:
-            watched = _watched_after(run, since)
-            is_late = watched > (leader_timeout(run, role, since) if within is None else within)
-            report.add(f"{head}; no new leader was elected" if is_late else f"{head}; {_TOO_SOON}", is_late)
-            if not is_late:
-                report.undecided.append(report.sentences[-1])
-            report.record_max("seconds", None)
-            report.record_max("firstWrite", None)
+            bound = leader_timeout(run, role, since) if within is None else within
+            _report_no_election(head, report, is_late=_watched_after(run, since) > bound)
             continue
         took = after[0] - since
         report.hosts.append(after[1])
@@ -161,6 +155,16 @@ def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) 
         report.add(f"{sentence} (expected: an election within {within:g} s)" if is_late else sentence, is_late)
         if after[0] > healed > since + leader_timeout(run, role, since):  # the faults have kept it from its time
             report.undecided.append(sentence)
+
+
+def _report_no_election(head: str, report: _FailoverReport, *, is_late: bool) -> None:
+    if is_late:
+        report.add(f"{head}; no new leader was elected", True)
+    else:
+        report.add(f"{head}; the run ended before a successor was due, so give it a longer `duration`", False)
+        report.undecided.append(report.sentences[-1])
+    report.record_max("seconds", None)
+    report.record_max("firstWrite", None)
 
 
 def _watched_after(run: Run, since: float) -> float:
