@@ -645,7 +645,7 @@ def _estimated_duration(scenario: Scenario) -> float:
         for step in steps:
             wait = step.within if step.when is not None or step.action == "await" else 0.0
             seconds += wait + step.after + (step.at or 0.0) + step.lasting + float(step.args.get("for") or 0.0)
-            seconds += crash_point_waits(step)
+            seconds += crash_point_waits(step) or step.time_limit or 0.0
             seconds += total(step.steps) + step.every * step.repeat + (step.within if step.until else 0.0)
         return seconds
 

@@ -487,7 +487,8 @@ ACTIONS: Mapping[str, ActionSpec] = {
         holds="tainted",
     ),
     "drain": ActionSpec(
-        "Cordon nodes, then evict their pods, node by node. It gives up on a node after `within`, by default 30s.",
+        "Cordon nodes, then evict their pods, node by node. It gives up on a node after `within`, by default 30s. "
+        "In a run with the profile `kubernetes` the default is 5m, unless the entry has `for`.",
         "machine",
         {
             "targets": _targets_field("workers"),
@@ -502,7 +503,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
     ),
     "evict": ActionSpec(
         "Evict pods all at once, as drains of several nodes do. Evictions that a disruption budget refuses are "
-        "repeated until `within` is over, by default 60s.",
+        "repeated until `within` is over, by default 60s, or 5m in a run with the profile `kubernetes`.",
         "machine",
         {"targets": _targets_field("pods"), "watch": _WATCH_BUDGETS},
         gives_up=True,

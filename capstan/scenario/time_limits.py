@@ -14,6 +14,8 @@ _REACTION = 900.0
 """Seconds in which Kubernetes has reacted to any single fault."""
 _START = 180.0
 """Before the timeline no node is lost, but a pod that waits for another may crash four times."""
+_EVICTION = 300.0
+"""A drain waits for grace periods, and for the replacements that a budget demands."""
 _REPLACEMENT = 30.0
 """Seconds in which the replacement of an evicted pod usually becomes ready."""
 _UNSTATED_STEP, _UNSTATED_STEADY = Step("", ""), SteadyState()
@@ -66,7 +68,15 @@ def _steady(steady: SteadyState) -> SteadyState:
 
 
 def _steps(steps: tuple[Step, ...]) -> tuple[Step, ...]:
-    return tuple(replace(step, within=_limit(step), steps=_steps(step.steps)) for step in steps)
+    return tuple(
+        replace(step, within=_limit(step), time_limit=_eviction_limit(step), steps=_steps(step.steps)) for step in steps
+    )
+
+
+def _eviction_limit(step: Step) -> float | None:
+    if step.action in ("drain", "evict") and step.time_limit is None and not step.lasting:
+        return _EVICTION
+    return step.time_limit
 
 
 def _limit(step: Step) -> float:

@@ -70,6 +70,8 @@ class PodDecisions(NamedTuple):
         because: Triggers = (self._after_end(name, container.last),)
         if container.last.reason != LOST_REASON and self.facts.before_boot.get(name) == container.last.attempt:
             because = (Started(),)  # it had ended before, and runs again in a new sandbox
+        if container.start_failure is not None and container.start_failure.uncached:
+            because += (Earlier("", self.subject, "container-awaits-api", {"container": name}),)
         return self._of_container(name, "container-restarted", because)
 
     def stop(self, stop: StopContainer) -> Decision:

@@ -59,3 +59,12 @@ def test_a_restart_during_an_outage_has_its_own_time_and_not_that_of_its_report(
     pod = {"containers": [{"name": "web", "image": "nginx", **probes}]}
     finding = finding_of(scenario_of(timeline, {"workload": "web"}, masters=1, pod=pod))
     assert (finding.outcome, finding.figures["restarted"] < 3) == (outcome, True)
+
+
+@pytest.mark.parametrize("fault", [{"drain": "one of nodes-of:app=web"}, {"evict": "pods:app=web"}], ids=str)
+def test_an_eviction_without_a_limit_outlasts_a_slow_shutdown(fault):
+    container = {"name": "web", "image": "nginx", "lifecycle": {"preStop": {"sleep": {"seconds": 45}}}}
+    pod = {"containers": [container], "terminationGracePeriodSeconds": 60}
+    scenario = scenario_of([fault], {}, masters=1, pod=pod, checks=["drains-end", "faults-hit"])
+    verdict = evaluate(simulate(scenario, 0), scenario.checks)
+    assert verdict.outcome == "holds", verdict.reason

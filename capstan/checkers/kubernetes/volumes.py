@@ -67,7 +67,7 @@ def _check_one_writer(run: Run, _: Options) -> Finding:
     count = sum(map(len, writers.values()))
     if sentences:
         return Finding(name, "violated", sentences[0], count, sentences, hosts=nodes)
-    what = "containers that write to ReadWriteOnce disks"
+    what = "containers that write to attached ReadWriteOnce disks, as of the class network"
     return Finding(name, "ok", f"holds for {count} {what}", count) if count else nothing_to_check(name, what)
 
 

@@ -196,6 +196,8 @@ def _unready_pod(causes: Causes, pod: ObjectHistory, links: Sequence[Link], at: 
     silent = _awaiting_kubelet(causes, node, f"report on {name}", subject, at)
     if not silent:
         return State(f"{name} is not ready", links, waits, is_lacking=True)
+    if causes.indexes.decisions.last(subject, at, "pod-evicted-for-pressure", "pod-over-storage-limit"):
+        return State(f"{name} is not ready", links, [*silent, *waits])  # its kubelet has not waited for the taint
     waits = waits or causes.holding(f"Node/{node}", at) or awaiting_role(causes, _MANAGER, f"evict {name}", subject, at)
     if any(wait.step.rule == "taint-tolerated-for-ever" for wait in waits):
         return State(f"{name} is never evicted, since it tolerates a lost node, and is not ready", links, waits)

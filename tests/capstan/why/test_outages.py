@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 import pytest
 
 import capstan
-from tests.zoo.objects import pod, workload
+from tests.zoo.objects import config_map, pod, workload
 
 pytestmark = pytest.mark.slow
 
@@ -134,6 +134,18 @@ def struck(objects, outage, trouble):
 def heal(cluster):
     cluster.heal_all()
     cluster.sleep(90)
+
+
+@pytest.mark.parametrize("outage", ["masters off", "cut off"])
+def test_a_restart_that_has_waited_for_its_config_map_keeps_the_outage(outage):
+    outage = OUTAGES[outage]._replace(age=400)  # the kubelet has dropped its copy by then
+    trouble = Trouble((CRASH,), "container-awaits-api", container={"envFrom": [{"configMapRef": {"name": "settings"}}]})
+    web = bare_pod(trouble)
+    web["spec"]["tolerations"] = [{"operator": "Exists"}]
+    with struck([config_map("settings"), web], outage, trouble) as cluster:
+        assert trouble.rule in rules(cluster.why("pod/web"))
+        heal(cluster)
+        assert roots(cluster.why("pod/web")) == causes(trouble, outage)
 
 
 @pytest.mark.parametrize(("outage", "trouble"), list(product(OUTAGES, TROUBLES)))
