@@ -433,7 +433,7 @@ class Scenario:
     states_settle: bool = field(default=False, compare=False)
     """Whether the file states `settle`, though perhaps with the default value."""
     states_duration: bool = field(default=True, compare=False)
-    """Without that, the timeline lasts as long as a failover needs (time_limits.py)."""
+    """Whether the file states `duration`. If not, the timeline lasts as long as a failover needs (time_limits.py)."""
     awaits_recovery: bool = True
     """Whether the run waits after the healing until all is back, and reads the final state. No file states it."""
     shared_entries: int = 0

@@ -100,7 +100,7 @@ def rules(answer):
 
 
 def roots(answer):
-    """Returns the fields, and the faults by their actions. A fault that is over at once tells nobody its id."""
+    """Returns the fields, and the faults by their actions. A fault that is over at once returns no id."""
     actions = {step.facts["id"]: step.facts["action"] for step in answer.steps if step.rule == "fault"}
     return Counter(root.field or actions[root.fault] for root in answer.roots)
 
