@@ -28,6 +28,7 @@ TYPED = {
 """How a line that begins so is run, to see what the line itself does not print."""
 
 
+@pytest.mark.fast
 def test_the_whole_page_works_without_kubectl(tmp_path):
     type_without_kubectl(tmp_path, "proc")
 
