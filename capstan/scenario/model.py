@@ -108,7 +108,7 @@ class Step:
     place: str
     """ "file.yaml:12": where it is written."""
     action: str
-    args: Mapping[str, Any] = field(default_factory=dict)
+    args: Mapping[str, Any] = field(default_factory=dict, metadata={"has_fields": True})
     name: str = ""
     at: float | None = None
     after: float = 0.0

@@ -101,12 +101,17 @@ class Secrets:
         self._learn(places)
 
     def add_records(self, root: Any) -> None:
-        """Learns the values in every field of a dataclass and of those inside it, such as a scenario or a spec."""
+        """Learns the values in every field of a dataclass and of those inside it, such as a scenario or a spec.
+
+        A mapping with the metadata `has_fields` is read as a record of its own. Its keys are names of ours, whereas
+        the `key` in a user's `args` may well be a password."""
         records, found = [root], []
         for record in records:  # it grows meanwhile
             # The fields that are not compared say only where it was written.
             values = {each.name: getattr(record, each.name) for each in fields(record) if each.compare}
+            inner = [values.pop(each.name) for each in fields(record) if each.metadata.get("has_fields")]
             found.append({name: _plain(value, records) for name, value in values.items() if value})
+            found += _plain(inner, records)
         self.add(found)
 
     def add_decisions(self, records: Iterable[Record]) -> None:

@@ -16,7 +16,10 @@ from capstan.history.secrets.values import Secrets
 from capstan.output.output_filter import OutputFilter
 from capstan.output.private_files import write_unmasked
 from capstan.scenario import files
+from capstan.scenario.actions import ACTIONS
 from capstan.scenario.generated.json_schema import schema
+from capstan.scenario.model import CheckSpec, Step, Workload
+from capstan.scenario.sections import WORKLOADS
 from cluster.base import secret_notes
 from tests.proc.secrets.marks import FILES, MARK, marks_in
 
@@ -84,6 +87,48 @@ def test_a_scenario_knows_every_mark_of_its_file_and_its_manifests(name, monkeyp
     secrets = known_secrets.of_scenario(files.load(FILES / name, CHECKS))
     assert len(marks) > 15
     assert {mark for mark in marks if secrets.in_text(mark) != "***"} == set()
+
+
+def records_with(value):
+    """Yields each field of an action, a check or a workload by its name, and a record with this value there."""
+    for action, spec in ACTIONS.items():
+        yield from ((f"{action}.{name}", Step("", action, {name: value})) for name in spec.fields)
+    for check, spec in CHECKS.items():
+        yield from ((f"{check}.{name}", CheckSpec("", check, {name: value})) for name in spec.options)
+    for kind, spec in WORKLOADS.items():
+        yield from ((f"{kind}.{name}", Workload("", kind, options={name: value})) for name in spec.options)
+
+
+def fields_that_mask(value, word):
+    found = set()
+    for name, record in records_with(value):
+        secrets = Secrets()
+        secrets.add_records(record)
+        if secrets.in_text(word) != word:
+            found.add(name)
+    return found
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("value", ["maintenance", ("maintenance",), "maintenance=true"])
+def test_no_field_of_ours_makes_a_secret_of_a_plain_word(value):
+    assert fields_that_mask(value, f"{value} maintenance") == set()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("value", [f"password={MARK}", {"apiKey": MARK}, {"signing": {"key": MARK}}])
+def test_a_password_is_found_in_each_field_of_ours(value):
+    assert fields_that_mask(value, MARK) == dict(records_with(value)).keys() > {"taint.key"}
+
+
+def test_the_key_among_a_hosts_arguments_is_secret_and_that_of_a_taint_is_not(tmp_path):
+    (tmp_path / "h.py").write_text("async def run(host, key): pass")
+    cluster = {"add": {"mine": {"run": "h.py:run", "args": {"key": MARK}}}}
+    timeline = [{"taint": "worker-1", "key": "maintenance"}, {"taint": "worker-0"}]
+    scenario = {"capstan": 1, "cluster": cluster, "timeline": timeline, "checks": ["faults-hit"]}
+    (tmp_path / "s.yaml").write_text(json.dumps(scenario))
+    secrets = known_secrets.of_scenario(files.load(tmp_path / "s.yaml", CHECKS))
+    assert secrets.in_text(f"{MARK} maintenance capstan.io/fault") == "*** maintenance capstan.io/fault"
 
 
 @pytest.mark.slow
