@@ -1,15 +1,18 @@
 """A `Chart` is a plot as lines, points and words, in the units of its axes. `drawing` only puts it on paper."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import product
 
 from capstan.report.sweep.data import Axis, Point, Spread, SweepData
+from capstan.report.sweep.estimates import runs_needed
 from capstan.report.sweep.plot_spec import CCDF, CDF, MEAN, VARIANT, PlotSpec, Published, percent_of
 from capstan.report.sweep.ruler import Ruler, conversion, exceeds, ruler_of
 from cluster.base.wording import counted
 
 MAX_PANELS = 24
+TOO_FEW = "*"
+"""Marks a percentile that has no run beyond it."""
 _LISTED = 12
 """A caption names so many variants that lack the measure."""
 _SHARES = {CDF: "Cumulative share of runs", CCDF: "Share of runs above the value"}
@@ -20,7 +23,7 @@ Interval = tuple[float, float]
 class Dot:
     """A point of a line. `y` is None if it has no value.
 
-    `note` is written above it, and counts its runs if some lack a measure. `label` is written beside it."""
+    `note` is written above it, if some runs lack a measure or all are too few. `label` is written beside it."""
 
     x: float
     y: float | None
@@ -87,6 +90,19 @@ def statistic(spread: Spread, name: str) -> float | None:
     """Returns our figure for a published one."""
     percent = percent_of(name)
     return spread.mean if percent is None else spread.percentiles.get(percent)
+
+
+def too_few_runs(figures: Iterable[tuple[Spread, float | None]]) -> Iterator[str]:
+    """Explains the mark `TOO_FEW`, if one of these percentiles has it."""
+    if marked := sorted({percent for spread, percent in figures if percent and spread.has_too_few_runs(percent)}):
+        needs = ", ".join(f"p{percent:g} needs {runs_needed(percent):,} runs" for percent in marked)
+        yield f"A percentile with {TOO_FEW} has no run beyond it, so the true one is probably further out: {needs}."
+
+
+def without_width(spreads: Iterable[Spread]) -> Iterator[str]:
+    """Student's interval takes runs that agree for proof that all runs would."""
+    if counts := [spread.measured for spread in spreads if len({*(spread.interval or ())}) == 1]:
+        yield f"An interval has no width where its runs agree, but {min(counts)} runs rule out no rare value."
 
 
 def chart_of(data: SweepData, plot: PlotSpec) -> Chart | None:
@@ -286,6 +302,8 @@ class _Charter:
         yield f"Each {'curve' if plot.is_distribution else 'point'} has {counted(spreads[0][1].runs, 'run')}, {world}."
         if plot.kind == MEAN:
             yield _method([spread for _, spread in spreads])
+            yield from without_width(spread for _, spread in spreads)
+        yield from too_few_runs(product((spread for _, spread in spreads), plot.percentiles))
         if len(plot.percentiles) == 1:
             yield f"A point is the percentile p{plot.percentiles[0]:g} of its runs."
         if plot.x_measure and plot.across is not None:
@@ -375,10 +393,10 @@ class _Charter:
 
 
 def _figure(spread: Spread, percent: float | None, factor: float) -> tuple[float | None, Interval | None, str]:
-    """Returns a percentile, or else the mean with its interval and a note of how many runs it has."""
+    """Returns a percentile, or else the mean with its interval, and a note on the runs that it has."""
     if percent is not None:
         value = spread.percentiles.get(percent)
-        return None if value is None else value * factor, None, ""
+        return None if value is None else value * factor, None, TOO_FEW if spread.has_too_few_runs(percent) else ""
     if spread.mean is None:
         return None, None, ""
     interval = None if spread.interval is None else (spread.interval[0] * factor, spread.interval[1] * factor)

@@ -3,6 +3,7 @@
 The runs may lie in a file. So nothing here keeps them, or more than `_VALUES` of their numbers at a time.
 """
 
+import math
 from array import array
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -20,6 +21,8 @@ Outcome = Literal["holds", "violated", "unknown"]
 Point = tuple[int, ...]
 """The index of one value of each field."""
 TABLE_PERCENTILES = (5.0, 25.0, 50.0, 75.0, 95.0, 99.0)
+_NEVER_NEGATIVE = ("share", "seconds", "count", "bytes")
+"""The first words of the units whose values begin at 0."""
 _VALUES = 100_000
 """More at a time would take memory, and fewer would need more passes over the runs."""
 
@@ -81,6 +84,12 @@ class Spread:
     def lacking(self) -> int:
         return self.runs - self.measured
 
+    def has_too_few_runs(self, percent: float | None) -> bool:
+        """Returns whether this percentile has a value, but no run beyond it. None stands for the mean."""
+        if percent is None or self.percentiles.get(percent) is None:
+            return False
+        return self.runs < estimates.runs_needed(percent)
+
 
 @dataclass(slots=True)
 class Tally:
@@ -100,6 +109,8 @@ class Census:
     """Each measure that any run has, for its meaning and its unit."""
     fractional: set[str] = field(default_factory=set)
     """The measures that were neither 0 nor 1 in some run."""
+    unbounded: set[str] = field(default_factory=set)
+    """The measures that have left the range of their unit in some run, as an own check's may."""
     overloaded: Tally | None = None
     with_ended_task: Tally | None = None
 
@@ -111,6 +122,8 @@ class Census:
             self.examples.setdefault(name, measure)
             if measure.value not in (0, 1):
                 self.fractional.add(name)
+                if measure.value < 0 or (measure.value > 1 and measure.unit == "share"):
+                    self.unbounded.add(name)
         if run.overload:
             self.overloaded = self.overloaded or Tally(run)
             self.overloaded.count += 1
@@ -224,6 +237,10 @@ class SweepData:
         count, mean = len(ordered), estimates.mean(ordered)
         # A share of requests that is 1 in all runs of one variant is still no yes or no, as its other variants show.
         is_share = self.measures[name].unit == "share" and name not in self.census.fractional
+        if is_share:
+            interval: tuple[float, float] | None = estimates.wilson_interval(mean, count)
+        else:
+            interval = estimates.student_interval(ordered, self._possible(name))
         has_steps = any(plot.is_distribution and name in self.measures_of(plot) for plot in self.plots)
         return Spread(
             point,
@@ -233,12 +250,19 @@ class SweepData:
             least=ordered[0],
             greatest=ordered[-1],
             mean=mean,
-            interval=estimates.wilson_interval(mean, count) if is_share else estimates.student_interval(ordered),
+            interval=interval,
             is_share_of_runs=is_share,
             percentiles={percent: estimates.percentile(ordered, runs, percent) for percent in (0, *self.percents, 100)},
             steps=estimates.steps(ordered, runs) if has_steps else (),
             predicted=sample.predicted,
         )
+
+    def _possible(self, name: str) -> tuple[float, float]:
+        """Returns the least and the greatest value that a measure can have."""
+        unit = self.measures[name].unit
+        if name in self.census.unbounded or unit.partition(" ")[0] not in _NEVER_NEGATIVE:
+            return -math.inf, math.inf
+        return 0.0, 1.0 if unit == "share" else math.inf
 
     def labels(self, point: Point) -> list[str]:
         return [axis.labels[index] for axis, index in zip(self.axes, point, strict=True)]
@@ -267,7 +291,8 @@ _OF_SPREAD = (
     *("measure", "runs", "measured", "median", "min", "max", "earliest", "latest"),
     *("lacking", "mean", "meanLow", "meanHigh", "unit"),
 )
-COLUMNS = frozenset((*_OF_RUN, *_OF_SPREAD))
+_TOO_FEW = "tooFewRuns"
+COLUMNS = frozenset((*_OF_RUN, *_OF_SPREAD, _TOO_FEW))
 """A field of named variants cannot have one of these names, or that of a percentile."""
 _Table = tuple[list[str], Iterator[Row]]
 """The columns and the rows."""
@@ -283,13 +308,14 @@ def _runs(data: SweepData) -> _Table:
 
 
 def _summary(data: SweepData) -> _Table:
-    columns = [*_OF_SPREAD, *(f"p{percent:g}" for percent in data.percents)]
+    columns = [*_OF_SPREAD, *(f"p{percent:g}" for percent in data.percents), _TOO_FEW]
 
     def row(name: str, spread: Spread) -> Row:
         cells: list[Value] = [name, spread.runs, spread.measured, spread.median, spread.least, spread.greatest]
         cells += spread.predicted or (None, None)
         cells += spread.lacking, spread.mean, *(spread.interval or (None, None)), data.measures[name].unit
         cells += map(spread.percentiles.get, data.percents)
+        cells.append(" ".join(f"p{percent:g}" for percent in data.percents if spread.has_too_few_runs(percent)))
         return data.values(spread.point) | dict(zip(columns, cells, strict=True))
 
     rows = (row(name, spread) for name, spreads in data.spreads.items() for spread in spreads)

@@ -37,6 +37,15 @@ def percentile(ordered: Sequence[float], runs: int, percent: float) -> float | N
     return ordered[below] * (above - rank) + ordered[above] * (rank - below)
 
 
+def runs_needed(percent: float) -> int:
+    """Returns the fewest runs of which one lies beyond a percentile. Of fewer, it is little more than their extreme.
+
+    The median, the least and the greatest value claim nothing about a tail."""
+    if percent in (0, 50, 100):
+        return 1
+    return math.ceil(round(100 / min(percent, 100 - percent), 6))
+
+
 def mean(ordered: Sequence[float]) -> float:
     if ordered[0] == ordered[-1]:
         return ordered[0]
@@ -46,15 +55,15 @@ def mean(ordered: Sequence[float]) -> float:
         return math.fsum(value / len(ordered) for value in ordered)
 
 
-def student_interval(ordered: Sequence[float]) -> tuple[float, float] | None:
-    """Returns the confidence interval of the mean. A single value has none."""
+def student_interval(ordered: Sequence[float], possible: tuple[float, float]) -> tuple[float, float] | None:
+    """Returns the confidence interval of the mean, within the `possible` values. A single value has none."""
     count = len(ordered)
     if count < 2:
         return None
     centre = mean(ordered)
     variance = sum((value - centre) * (value - centre) for value in ordered) / (count - 1)
     half = student_t(count - 1) * math.sqrt(variance / count)
-    return (centre - half, centre + half) if math.isfinite(half) else None
+    return (max(centre - half, possible[0]), min(centre + half, possible[1])) if math.isfinite(half) else None
 
 
 def wilson_interval(share: float, count: int) -> tuple[float, float]:

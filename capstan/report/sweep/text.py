@@ -6,9 +6,9 @@ from collections.abc import Iterator, Mapping
 from itertools import product
 from typing import NamedTuple
 
-from capstan.report.sweep.chart import statistic
+from capstan.report.sweep.chart import TOO_FEW, statistic, too_few_runs, without_width
 from capstan.report.sweep.data import Spread, SweepData
-from capstan.report.sweep.plot_spec import MEAN, PlotSpec, Published
+from capstan.report.sweep.plot_spec import MEAN, PlotSpec, Published, percent_of
 from capstan.report.sweep.ruler import conversion
 from capstan.report.templates import figure
 from capstan.report.verdict import profile_tag
@@ -34,8 +34,7 @@ def table(data: SweepData) -> tuple[list[str], list[list[str]]]:
     """Returns the header, and a line for each measure and point. Only the first line of a measure has its name.
 
     Means and percentiles have columns if a plot shows them."""
-    has_means = any(plot.kind == MEAN for plot in data.plots)
-    percents = sorted({percent for plot in data.plots for percent in plot.percentiles})
+    has_means, percents = _has_means(data), _percents(data)
     header = ["measure", *(axis.name for axis in data.axes), "runs", "median", "min", "max"]
     header += [
         *(("mean", "95% interval") if has_means else ()),
@@ -48,11 +47,23 @@ def table(data: SweepData) -> tuple[list[str], list[list[str]]]:
             line = ["" if place else name, *data.labels(spread.point), *_figures(spread)]
             if has_means:
                 line += [figure(spread.mean), _range(spread.interval) or "-"]
-            line += [figure(spread.percentiles.get(percent)) for percent in percents]
+            line += [figure(spread.percentiles.get(percent)) + _mark(spread, percent) for percent in percents]
             lines.append([*line, _range(spread.predicted)])
     if any(line[-1] for line in lines):
         return header, lines
     return header[:-1], [line[:-1] for line in lines]
+
+
+def _has_means(data: SweepData) -> bool:
+    return any(plot.kind == MEAN for plot in data.plots)
+
+
+def _percents(data: SweepData) -> list[float]:
+    return sorted({percent for plot in data.plots for percent in plot.percentiles})
+
+
+def _mark(spread: Spread, percent: float | None) -> str:
+    return TOO_FEW if spread.has_too_few_runs(percent) else ""
 
 
 def _figures(spread: Spread) -> list[str]:
@@ -67,22 +78,28 @@ def _range(ends: tuple[float, float] | None) -> str:
 def comparison(data: SweepData) -> tuple[list[str], list[list[str]]]:
     """Returns the header, and a line for each published figure with ours beside it, in the unit of its plot."""
     lines = []
+    for plot, spread, name, published in _compared(data):
+        factor, unit = conversion(data.measures[plot.measure].unit, plot.of_measure.unit)
+        ours = statistic(spread, name)
+        ours = None if ours is None else ours * factor
+        difference = f"{ours / published - 1:+z.0%}" if ours is not None and published else "-"
+        difference = difference.replace("+0%", "0%")  # it may have been rounded from below
+        what = f"{name} ({unit})" if unit else name
+        stated = f"{published:,.12g}"  # with all its digits, since 99.999 is not 100
+        here = figure(ours) + _mark(spread, percent_of(name))
+        lines.append([plot.name, *data.labels(spread.point), what, stated, here, difference])
+    return ["plot", *(axis.name for axis in data.axes), "figure", "published", "here", "difference"], lines
+
+
+def _compared(data: SweepData) -> Iterator[tuple[PlotSpec, Spread, str, float]]:
+    """Yields the name and the number of each published figure, after its plot and our runs for it."""
     for plot in data.plots:
         if not plot.published or plot.measure not in data.spreads:
             continue
-        factor, unit = conversion(data.measures[plot.measure].unit, plot.of_measure.unit)
         spreads = {spread.point: spread for spread in data.spreads[plot.measure]}
         for entry in plot.published:
             for at, name, published in _comparable(data, plot, entry):
-                point = tuple(at[index] for index in range(len(data.axes)))
-                ours = statistic(spreads[point], name)
-                ours = None if ours is None else ours * factor
-                difference = f"{ours / published - 1:+z.0%}" if ours is not None and published else "-"
-                difference = difference.replace("+0%", "0%")  # it may have been rounded from below
-                what = f"{name} ({unit})" if unit else name
-                stated = f"{published:,.12g}"  # with all its digits, since 99.999 is not 100
-                lines.append([plot.name, *data.labels(point), what, stated, figure(ours), difference])
-    return ["plot", *(axis.name for axis in data.axes), "figure", "published", "here", "difference"], lines
+                yield plot, spreads[tuple(at[index] for index in range(len(data.axes)))], name, published
 
 
 def _comparable(data: SweepData, plot: PlotSpec, entry: Published) -> Iterator[tuple[Mapping[int, int], str, float]]:
@@ -120,6 +137,10 @@ def notes(data: SweepData) -> Iterator[str]:
     if not data.measures:
         yield "No run has a measure. Checks such as failover, availability, staleness and latency have some."
     yield from _lacking(data)
+    spreads = [spread for of_measure in data.spreads.values() for spread in of_measure]
+    compared = [(spread, percent_of(name)) for _, spread, name, _ in _compared(data)]
+    yield from too_few_runs([*product(spreads, _percents(data)), *compared])
+    yield from without_width(spreads if _has_means(data) else ())
     yield from _units(data)
     if overloaded := data.census.overloaded:
         yield f"The times of {counted(overloaded.count, 'run')} may be too long, because {overloaded.first.overload}."

@@ -26,7 +26,8 @@ from capstan.checkers.checker import Measure
 from capstan.cli.main import main
 from capstan.report.sweep import data as sweep_data
 from capstan.report.sweep import estimates
-from capstan.report.sweep.chart import MeanPair, chart_of
+from capstan.report.sweep import text as sweep_text
+from capstan.report.sweep.chart import TOO_FEW, MeanPair, chart_of
 from capstan.scenario import varied
 from capstan.sweeps import file as sweep_file
 from capstan.sweeps import identity as sweep_identity
@@ -137,6 +138,40 @@ def test_runs_without_the_measure_flatter_no_percentile():
     half = 2.262 * statistics.stdev(range(10)) / 10**0.5 / 1000
     assert rows["all", "m.time"]["meanHigh"] == pytest.approx(0.0045 + half, rel=1e-4)
     assert (rows["all", "m.up"]["meanLow"], rows["all", "m.up"]["meanHigh"]) == pytest.approx((0.7225, 1), abs=1e-4)
+
+
+@pytest.mark.parametrize(
+    ("seeds", "marked"), [(3, "p5 p25 p75 p95 p99"), (19, "p5 p95 p99"), (20, "p99"), (99, "p99"), (100, "")]
+)
+def test_a_percentile_without_a_run_beyond_it_is_marked_wherever_it_stands(seeds, marked):
+    plot = "{kind: percentiles, measure: m.time, published: [{source: S, p99: 1}]}"
+    sweep = swept(f"plots: [{plot}]", seeds=seeds)
+    data, expected = sweep._data, [name in marked.split() for name in ("p50", "p95", "p99")]
+    assert [row["tooFewRuns"] for row in sweep.rows("summary")] == [marked]
+    assert [cell.endswith(TOO_FEW) for cell in sweep_text.table(data)[1][0][-3:]] == expected
+    assert [dot.note == TOO_FEW for dot in chart_of(data, data.plots[0]).panels[0].dots(published=False)] == expected
+    assert sweep_text.comparison(data)[1][0][-2].endswith(TOO_FEW) == expected[-1]
+    assert len(list(sweep_text.notes(data))) == bool(marked)
+
+
+@pytest.mark.parametrize(
+    ("unit", "values", "interval", "notes"),
+    [
+        ("share", [1] * 9 + [0.4], (0.804, 1), 0),
+        ("share", [0] * 9 + [0.6], (0, 0.196), 0),
+        ("seconds", [0] * 9 + [0.6], (0, 0.196), 0),
+        ("count per second", [0] * 9 + [0.6], (0, 0.196), 0),
+        ("", [0] * 9 + [0.6], (-0.076, 0.196), 0),
+        ("seconds", [0] * 9 + [-0.6], (-0.196, 0.076), 0),
+        ("share", [1] * 9 + [1.6], (0.924, 1.196), 0),
+        ("seconds", [2, 2], (2, 2), 1),
+    ],
+)
+def test_an_interval_has_only_values_that_its_measure_can_have(unit, values, interval, notes):
+    runs = [sweep_data.SweepRun((), n, "holds", "", {"m": Measure(v, unit=unit)}) for n, v in enumerate(values)]
+    data = sweep_data.SweepData("", "sim", (), runs, plots=swept("plots: [mean]")._data.plots)
+    assert data.spreads["m"][0].interval == pytest.approx(interval, abs=0.001)
+    assert len(list(sweep_text.notes(data))) == notes
 
 
 @pytest.mark.slow

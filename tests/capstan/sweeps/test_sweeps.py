@@ -276,7 +276,7 @@ def test_a_misspelt_measure_shows_them_all_and_is_unknown(planted, capsys):
     assert (bool(sweep), sweep.outcome, sweep.folder) == (False, "unknown", None)
     figures = {"runs": 1, "measured": 1, "median": -1, "min": -1, "max": -1, "earliest": None, "latest": None}
     figures |= {"lacking": 0, "mean": -1, "meanLow": None, "meanHigh": None, "unit": ""}
-    figures |= {f"p{percent}": -1 for percent in (5, 25, 50, 75, 95, 99)}
+    figures |= {f"p{percent}": -1 for percent in (5, 25, 50, 75, 95, 99)} | {"tooFewRuns": "p5 p25 p75 p95 p99"}
     assert sweep.rows("summary")[1] == {"settle": 1, "cluster.engine": "raft", "measure": "m.other", **figures}
     ElementTree.fromstring(sweep._repr_svg_())
 
