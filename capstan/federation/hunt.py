@@ -229,8 +229,9 @@ def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
     if built_in:
         checks.append({"replicas-over-clusters": {"pods": "app=db", "atMost": len(_members(stage))}})
     checks.append({"one-holder-per-lease": {"excusePauses": True}})  # Kubernetes' own leaders write after a pause
-    by_kind = {"DaemonSet": "daemonset-coverage", "Job": "job-pods-counted-once"}
-    return [*checks, *_IN_EVERY_CLUSTER, *(name for kind, name in by_kind.items() if objects(stage, kind))]
+    if objects(stage, "DaemonSet"):  # a fault may keep its pod away, and a back-off may follow
+        checks.append({"daemonset-coverage": {"within": stage["nemesis.for"] + stage["steadyState.after"]}})
+    return [*checks, *_IN_EVERY_CLUSTER, *(["job-pods-counted-once"] if objects(stage, "Job") else [])]
 
 
 def _scope(stage: Stage) -> Scope:

@@ -519,7 +519,6 @@ _BY_KIND = {
     "job-pods-counted-once": ("Job", "CronJob"),
     "replicas-reached": ("Deployment", "ReplicaSet", "StatefulSet"),
     "pods-bounded": ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job"),
-    "daemonset-coverage": ("DaemonSet",),
 }
 _OF_VOLUMES = ("one-writer-per-volume", "claims-keep-volumes", "volumes-settle")
 
@@ -549,6 +548,8 @@ def _checks(stage: Stage, entries: Sequence[Entry]) -> list[str | Entry]:
     in_time = ["ended-with-their-pods", "deleted-pods-end"] if pods_end else []
     in_time += ["no-dead-endpoints", "proxies-follow"] if objects(stage, "Service") else []
     checks += ({name: {"within": patience}} for name in in_time)
+    if objects(stage, "DaemonSet"):  # a fault may keep its pod away, and a back-off may follow
+        checks.append({"daemonset-coverage": {"within": patience + stage["steadyState.after"]}})
     if objects(stage, "StatefulSet"):
         # On a stale cache the controller breaks these rules, as that of Kubernetes would.
         slack = round(1 + sum(each.get("for", 0) for each in walk(entries) if _makes_stale(each)), 1)

@@ -111,10 +111,11 @@ def _change(event: ObjectEvent, cluster: str) -> _Cells:
     if event.kind == "Pod":
         machine = views.pod_node(obj)
         state = "Terminating" if meta.deleting(obj) else (obj.get("status") or {}).get("phase", "")
-        facts["restarts"] = sum(restart_counts(obj).values())
+        facts |= _facts_of_pod(obj)
     elif event.kind == "Node":
         machine = meta.name_of(obj)
         facts["taints"] = [f"{taint['key']}:{taint['effect']}" for taint in obj.get("spec", {}).get("taints") or ()]
+        facts["labels"] = dict(meta.labels_of(obj))
     elif event.kind == "Event":
         state, text = obj.get("reason", ""), obj.get("message", "")
         about = obj.get("involvedObject") or {}
@@ -126,6 +127,17 @@ def _change(event: ObjectEvent, cluster: str) -> _Cells:
     if cluster != HUB:
         name, machine = f"{cluster}.{name}", machine and in_world(cluster, machine)
     return event.time, event.kind, name, event.type, machine, state, _ready(event), text, facts
+
+
+def _facts_of_pod(pod: Mapping[str, Any]) -> dict[str, Any]:
+    owner = meta.controller_of(pod)
+    statuses = (pod.get("status") or {}).get("containerStatuses") or ()
+    return {
+        "restarts": sum(restart_counts(pod).values()),
+        "uid": meta.uid_of(pod),
+        "owner": f"{owner['kind']}/{owner['name']}" if owner else "",
+        "readyContainers": [each["name"] for each in statuses if each.get("ready")],
+    }
 
 
 def _ready(event: ObjectEvent) -> int | None:

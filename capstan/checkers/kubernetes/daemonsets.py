@@ -3,12 +3,11 @@
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from operator import itemgetter
-from typing import Any
+from operator import attrgetter, itemgetter
 
 from capstan.checkers.checker import Check, Finding, Needs, Violation
+from capstan.checkers.kubernetes.daemon_lacks import daemon_set_uid, lacks
 from capstan.checkers.kubernetes.node_taints import is_evicted_by_taint, taint_periods, tolerated_seconds
-from capstan.checkers.kubernetes.scheduling import SchedulerView
 from capstan.checkers.object_checks import (
     Object,
     RawWatchEvent,
@@ -18,13 +17,14 @@ from capstan.checkers.object_checks import (
     observer_events,
 )
 from capstan.checkers.options import Option, Options
-from capstan.history.run import ObjectEvent, Run
+from capstan.history.run import Run
 from cluster.api import meta, views
 from cluster.base.wording import counted
 from cluster.config import timers
 
 _LEASE = "kube-controller-manager"
-_NOT_READY = "node.kubernetes.io/not-ready"
+_WITHIN = 15.0
+"""A pod starts in a few seconds, and a readiness probe that comes too early is repeated after 10 s by default."""
 
 
 def _duplicates(events: Iterable[RawWatchEvent]) -> Iterator[list[Object]]:
@@ -37,7 +37,7 @@ def _duplicates(events: Iterable[RawWatchEvent]) -> Iterator[list[Object]]:
         if event["type"] == "BOOKMARK":
             continue
         pod = event["object"]
-        uid, owner, node = meta.uid_of(pod), _daemon_set_uid(pod), _target_node(pod)
+        uid, owner, node = meta.uid_of(pod), daemon_set_uid(pod), _target_node(pod)
         place = places.pop(uid, None)
         if place is not None:
             live[place].pop(uid, None)
@@ -82,13 +82,13 @@ class _AllowedDuplicates:
     def _is_surge(self, pods: Sequence[Object]) -> bool:
         """An old and a new pod run side by side, and neither waits for one that is being deleted."""
         versions = [meta.labels_of(pod).get("controller-revision-hash") for pod in pods if not meta.deleting(pod)]
-        return _daemon_set_uid(pods[-1]) in self._surging and len(versions) == len(set(versions)) <= 2
+        return daemon_set_uid(pods[-1]) in self._surging and len(versions) == len(set(versions)) <= 2
 
     def _may_be_delayed(self, pod: Object) -> bool:
         """An old leader's create may take effect late. No creator is recorded if its apiserver had given up by then."""
         if meta.key_of(pod) in self._in_time:
             return False
-        since, until = self._created.get(_daemon_set_uid(pod), 0.0), self._created[meta.uid_of(pod)]
+        since, until = self._created.get(daemon_set_uid(pod), 0.0), self._created[meta.uid_of(pod)]
         return any(since < time <= until for time in self._elections)
 
     def _is_mended(self, pods: Sequence[Object]) -> bool:
@@ -116,11 +116,6 @@ def _has_surge(daemon_set: Object) -> bool:
     return strategy.get("type") != "OnDelete" and views.int_or_percent(surge, 1, True) > 0
 
 
-def _daemon_set_uid(pod: Object) -> str:
-    owner = meta.controller_of(pod) or {}
-    return str(owner["uid"]) if owner.get("kind") == "DaemonSet" else ""
-
-
 def _target_node(pod: Object) -> str:
     if views.pod_node(pod):
         return views.pod_node(pod)
@@ -134,23 +129,24 @@ def _target_node(pod: Object) -> str:
 
 
 def _check_daemonset_coverage(run: Run, options: Options) -> Finding:
-    """Kubernetes, "DaemonSet": all eligible nodes run a copy of the pod. A missing pod counts at the end of the run, if
-    neither the node nor the DaemonSet has changed for `within`."""
-    violations, nodes = ViolationCollector("daemonset-coverage"), SchedulerView()
-    sets: dict[str, Object] = {}
-    changed: dict[str, float] = {}
-    pods: list[RawWatchEvent] = []
-    for event in observer_events(run, "Node", "Pod", "DaemonSet"):
-        if event.kind == "DaemonSet":
-            _track_daemon_set(sets, changed, event)
-            continue
-        before = nodes.apply(event)
-        if event.kind == "Node" and (before is None or _eligibility(before) != _eligibility(event.object)):
-            changed[meta.name_of(event.object)] = event.time
-        elif event.kind == "Pod" and _daemon_set_uid(event.object):
-            pods.append({"type": event.type, "object": event.object})
-            violations.looked_at += 1
-    allowed = _AllowedDuplicates(run, run.meta.seconds - options["within"])
+    """Kubernetes, "DaemonSet": all eligible nodes run a copy of the pod."""
+    violations, within = ViolationCollector("daemonset-coverage"), options["within"]
+    sets = {meta.uid_of(event.object) for event in observer_events(run, "DaemonSet")}
+    pods = [{"type": e.type, "object": e.object} for e in observer_events(run, "Pod") if daemon_set_uid(e.object)]
+    found = sorted(lacks(run), key=attrgetter("seconds"), reverse=True)
+    violations.looked_at = len(sets) + len(pods)
+    for lack in found:
+        is_open = lack.until == run.meta.seconds
+        if lack.seconds > within:
+            sentence = (
+                f"{lack.node} was live and had no working pod of {describe_object(lack.daemon_set)} for "
+                f"{lack.seconds:.3f} s, from {lack.since:.1f} s to {'the end' if is_open else f'{lack.until:.1f} s'} "
+                f"(expected: at most {within:g} s)"
+            )
+            violations.add_violation(sentence, lack.daemon_set, hosts=[lack.node])
+        elif is_open:
+            violations.is_due(lack.since + within, run)
+    allowed = _AllowedDuplicates(run, run.meta.seconds - within)
     for duplicate in _duplicates(pods):
         if allowed.allows(duplicate):
             continue
@@ -160,25 +156,15 @@ def _check_daemonset_coverage(run: Run, options: Options) -> Finding:
         node = views.pod_node(pod)
         sentence = f"{describe_object(pod)} was evicted from {node}, though it tolerates that node's taints for ever"
         violations.add_violation(sentence, pod, hosts=[node])
-    for daemon_set in sets.values():
-        for name in _uncovered_nodes(nodes, daemon_set):
-            since = max(changed.get(meta.uid_of(daemon_set), 0.0), changed.get(name, 0.0))
-            # A node that is still coming up is owed no pod yet, but a longer run might have seen it go without.
-            if violations.is_due(since + options["within"], run) and _is_up(nodes, name, daemon_set):
-                sentence = (
-                    f"{name} has no pod of {describe_object(daemon_set)} at the end ({run.meta.seconds:.1f} s), though "
-                    f"the node is Ready and eligible, and neither has changed since {since:.1f} s"
-                )
-                violations.add_violation(sentence, daemon_set, hosts=[name])
-        violations.looked_at += 1
-    finding = violations.finding("DaemonSets and their pods")
-    seen = {meta.uid_of(event.object) for event in observer_events(run, "DaemonSet")}
-    summary = f"holds for {counted(len(seen), 'DaemonSet')} and {counted(len(pods), 'event')} of pods"
-    return replace(finding, summary=summary) if finding.outcome == "ok" else finding
+    finding, longest = violations.finding("DaemonSets and their pods"), found[0].seconds if found else 0.0
+    if finding.outcome == "ok":
+        summary = f"no live node lacked its pod of {counted(len(sets), 'DaemonSet')} for more than {longest:.3f} s"
+        finding = replace(finding, summary=summary)
+    return replace(finding, figures={"longest": longest}) if sets else finding
 
 
 def _wrongly_evicted(run: Run, events: Iterable[RawWatchEvent]) -> Iterator[Object]:
-    """A DaemonSet's pod stays on a lost node. Its successor would hide an eviction by the end of the run."""
+    """A DaemonSet's pod stays on a lost node. An eviction leaves no lack if the node is off meanwhile."""
     evicted = {meta.uid_of(e["object"]): e["object"] for e in events if is_evicted_by_taint(e["object"])}
     periods = taint_periods(run) if evicted else {}
     for pod in evicted.values():
@@ -187,51 +173,18 @@ def _wrongly_evicted(run: Run, events: Iterable[RawWatchEvent]) -> Iterator[Obje
             yield pod
 
 
-def _track_daemon_set(sets: dict[str, Object], changed: dict[str, float], event: ObjectEvent) -> None:
-    uid = meta.uid_of(event.object)
-    if event.type == "DELETED" or meta.deleting(event.object):
-        sets.pop(uid, None)
-        return
-    known = sets.get(uid)
-    if known is None or known.get("spec") != event.object.get("spec"):
-        changed[uid] = event.time
-    sets[uid] = event.object
-
-
-def _eligibility(node: Object) -> tuple[object, ...]:
-    return (node.get("spec"), meta.labels_of(node), views.node_ready(node))
-
-
-def _is_up(nodes: SchedulerView, name: str, daemon_set: Object) -> bool:
-    """Returns whether a node is Ready, and no longer keeps the pod off by the taint of a node that is not."""
-    node = nodes.objects.by_kind("Node")[name]
-    taints = [taint for taint in views.taints(node) if taint.get("key") == _NOT_READY]
-    tolerations = views.tolerations(daemon_set["spec"]["template"])
-    return views.node_ready(node) and views.untolerated_taint(taints, tolerations) is None
-
-
-def _uncovered_nodes(nodes: SchedulerView, daemon_set: Object) -> Iterator[str]:
-    """Yields the nodes without a pod that are eligible, or will be once they are up."""
-    uid = meta.uid_of(daemon_set)
-    template: dict[str, Any] = daemon_set["spec"]["template"]
-    for name, node in sorted(nodes.objects.by_kind("Node").items()):
-        if not views.node_matches(template, node):
-            continue
-        taints = [t for t in views.taints(node) if t.get("key") not in ("node.kubernetes.io/unschedulable", _NOT_READY)]
-        if views.untolerated_taint(taints, views.tolerations(template)) is not None:
-            continue
-        if not any(_daemon_set_uid(pod) == uid and not meta.deleting(pod) for pod in nodes.pods_on_node(name)):
-            yield name
-
-
 CHECKS: Mapping[str, Check] = {
     "daemonset-coverage": Check(
-        "Each eligible node runs one pod of a DaemonSet, and two only with maxSurge or by an old leader's late create.",
+        "All through the run each live, eligible node has a working pod of each DaemonSet, and a second one only with "
+        "maxSurge or by an old leader's late create.",
         _check_daemonset_coverage,
-        ("events", "records"),
+        ("events", "records", "strikes"),
         {
             "within": Option(
-                "duration", "time that a missing pod may take after the last change", 8.0, grows_with=timers.SETTLED
+                "duration",
+                "the longest time that a node may lack its pod, whatever the cause",
+                _WITHIN,
+                grows_with=timers.SETTLED,
             )
         },
         needs=Needs(kinds=("Pod", "Node", "DaemonSet"), quiet=True, daemonsets="always", after="lost node"),

@@ -167,7 +167,7 @@ VIOLATIONS = {
     ),
     "failover": (run(records=FAILOVER, strikes=[KILL]), "store-1 was elected 0.400 s later"),
     "elections": (run(records=FAILOVER, strikes=[KILL]), "elections won: 2, but the limit is 1"),
-    "daemonset-coverage": (run(events=test_daemonsets.NODES), "has no pod of DaemonSet default/agent at the end (20.0"),
+    "daemonset-coverage": (run(events=test_daemonsets.NODES), "DaemonSet default/agent for 19.500 s, from 0.5"),
     "one-running-pod-per-identity": (test_pod_identity.moved(), "and on worker-2 from 9.200 s"),
     "terminating-explained": (test_pod_identity.terminating(), "without a known reason"),
     "replicas-reached": (
@@ -260,7 +260,7 @@ def test_an_operation_that_hangs_to_the_end_is_unanswered(start, outcome):
 def test_one_daemon_set_is_counted_as_one():
     pods = [seen(1, "ADDED", test_daemonsets.daemon_pod(f"p{n}", 3, f"worker-{n}")) for n in (1, 2)]
     finding = run_check("daemonset-coverage", run(events=[*test_daemonsets.NODES, *pods]))
-    assert finding.summary == "holds for 1 DaemonSet and 2 events of pods"
+    assert finding.summary == "no live node lacked its pod of 1 DaemonSet for more than 0.500 s"
 
 
 def test_replicas_have_not_converged_while_one_does_not_answer():

@@ -6,7 +6,7 @@ import pytest
 
 from capstan.history.run import ObjectEvent
 from tests.capstan.checkers.invariants import find_duplicate_daemon_pods
-from tests.capstan.checkers.runs import node, note, obj, pod, run, run_check, seen
+from tests.capstan.checkers.runs import node, note, obj, pod, run, run_check, seen, strike
 
 
 def agent_pod(name: str, node: str, revision: int, **status: str) -> dict[str, Any]:
@@ -50,9 +50,12 @@ def test_a_daemon_pod_counts_from_its_creation() -> None:
     )
 
 
-def daemon_pod(name: str, revision: int, where: str) -> dict[str, Any]:
+def daemon_pod(name: str, revision: int, where: str, ready: bool = True, **container: Any) -> dict[str, Any]:
     owner = {"kind": "DaemonSet", "uid": "uid-agent", "controller": True, "name": "agent"}
-    return pod(name, revision, where, ownerReferences=[owner])
+    found = pod(name, revision, where, ownerReferences=[owner])
+    found["spec"]["containers"] = [{"name": "main", **container}]
+    found["status"]["containerStatuses"] = [{"name": "main", "ready": ready, "containerID": f"//uid-{name}/main/0"}]
+    return found
 
 
 AGENT = obj("DaemonSet", "agent", 1, spec={"template": {"metadata": {}, "spec": {}}})
@@ -67,7 +70,7 @@ NODES = [seen(0, "ADDED", node("worker-1", 1)), seen(0, "ADDED", node("worker-2"
         ([seen(1, "ADDED", daemon_pod("a", 3, "worker-1")), seen(1, "ADDED", daemon_pod("b", 4, "worker-2"))], ""),
         (
             [seen(1, "ADDED", daemon_pod("a", 3, "worker-1"))],
-            "worker-2 has no pod of DaemonSet default/agent at the end",
+            "worker-2 was live and had no working pod of DaemonSet default/agent",
         ),
         (
             [
@@ -79,7 +82,7 @@ NODES = [seen(0, "ADDED", node("worker-1", 1)), seen(0, "ADDED", node("worker-2"
         ),
         (
             [seen(1, "ADDED", daemon_pod("a", 3, "worker-1")), seen(18, "MODIFIED", node("worker-2", 6, ready=False))],
-            "",
+            "worker-2 was live and had no working pod",
         ),
         (
             [
@@ -94,6 +97,59 @@ def test_daemon_sets_cover_their_nodes(events: list[ObjectEvent], expected: str)
     finding = run_check("daemonset-coverage", run(events=[*NODES, *events]))
     assert finding.outcome == ("violated" if expected else "ok"), finding
     assert expected in finding.proof + finding.summary
+
+
+def started(time, attempt=0):
+    return note(time, "kubelet-1", "container", {"id": f"uid-a/main/{attempt}", "state": "running"})
+
+
+def exited(time):
+    return note(time, "kubelet-1", "container", {"id": "uid-a/main/0", "state": "exited", "code": 1})
+
+
+def reported(time, ready=True, type="MODIFIED", **container):
+    return seen(time, type, daemon_pod("a", 3, "worker-1", ready, **container))
+
+
+def tainted(time, key):
+    return seen(time, "MODIFIED", node("worker-1", 4, False, spec={"taints": [{"key": key, "effect": "NoSchedule"}]}))
+
+
+PROBE = {"readinessProbe": {}}
+UNREACHABLE = tainted(4, "node.kubernetes.io/unreachable")
+TERMINATING = reported(4, False, **PROBE)
+TERMINATING.object["metadata"]["deletionTimestamp"] = "2026-01-01T00:00:00Z"
+POWER_CUT = note(3, "kubelet-1", "poweroff", {"machine": "worker-1"})
+LACKS = {
+    "a start": ([], [], [], 0.5),
+    "an exit that the API never shows": ([UNREACHABLE], [exited(5), started(12, 1)], [], 7),
+    "a restart that the API never shows": ([reported(5, False)], [exited(5), started(7, 1)], [], 2),
+    "a failed probe": ([reported(5, False, **PROBE), reported(11, **PROBE)], [], [], 6),
+    "a new container is not ready by the old one's probe": (
+        [reported(2, **PROBE)],
+        [exited(9), started(10, 1)],
+        [],
+        11,
+    ),
+    "a terminating pod works until it ends": ([TERMINATING], [exited(17)], [], 3),
+    "a deleted pod that runs on": ([reported(4, type="DELETED")], [], [], 0.5),
+    "a paused pod": ([], [], [strike("pause", 4, 8, "pod/default/a")], 4),
+    "a node that is cut off": ([UNREACHABLE], [], [strike("isolate", 3, 19, "worker-1")], 0.5),
+    "a dead kubelet": ([UNREACHABLE], [exited(3), started(13, 1)], [strike("kill", 3, 12, "kubelet-1")], 10),
+    "a node that is off": ([UNREACHABLE], [POWER_CUT, started(13, 1)], [strike("poweroff", 3, 12, "worker-1")], 1),
+    "a node that is no longer eligible": ([tainted(6, "gpu")], [exited(4)], [], 2),
+    "a node under pressure": ([tainted(6, "node.kubernetes.io/disk-pressure")], [exited(4)], [], 16),
+}
+
+
+@pytest.mark.parametrize("case", LACKS)
+def test_the_longest_lack_is_measured_and_judged(case):
+    events, records, strikes, longest = LACKS[case]
+    events = [NODES[0], NODES[2], reported(1, type="ADDED"), *events]
+    given = run(events=events, records=[started(1), *records], strikes=strikes)
+    above, below = (run_check("daemonset-coverage", given, within=longest + more) for more in (0.01, -0.01))
+    assert (above.outcome != "violated", below.outcome) == (True, "violated")
+    assert above.figures == below.figures == {"longest": pytest.approx(longest)}
 
 
 @pytest.mark.parametrize(
