@@ -50,8 +50,6 @@ class ClientPlace:
     side: int | None
     beside: str
     reason: str
-    in_minority: bool = False
-    """Whether its server was cut off from a majority that other servers had."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,11 +4,12 @@ import math
 from collections.abc import Sequence
 
 from capstan.checkers.clients.acknowledged import is_write
+from capstan.checkers.clients.availability import by_side
 from capstan.checkers.clients.requests import (
     HELD_BACK,
     Request,
-    by_group,
     due_within,
+    group_of,
     interrupted,
     longest_silence,
     requests_of,
@@ -34,11 +35,11 @@ def measured(run: Run) -> list[str]:
     when, requests = _under_faults(run, everything)
     answers = f"{when}, clients got answers to {_answered(requests)} of {counted(len(requests), 'request')}"
     silence = longest_silence(run, everything)
-    is_local = silence.seconds >= _NOTICEABLE and len(by_group(everything)) > 1
+    is_local = silence.seconds >= _NOTICEABLE and any(group_of(r.operation) != silence.group for r in everything)
     whose = f", for {silence.group}" if is_local and silence.group else ""
     longest = f"The longest time without any answer was {duration(silence.seconds)}"
     waited = f"{longest}{whose}."
-    both = f"{answers}{_worst_part(requests)}. {waited}"
+    both = f"{answers}{_sides(run, requests) or _worst_part(requests)}. {waited}"
     slowest = max(
         (request.latency for request in requests if request.outcome == "ok" or request.error == HELD_BACK), default=0.0
     )
@@ -68,6 +69,12 @@ def _under_faults(run: Run, requests: list[Request]) -> tuple[str, list[Request]
     since, _ = min(_beginnings(run), default=(math.inf, ""))
     later = [request for request in requests if request.due >= since]
     return ("From then on", later) if later else ("In all", requests)
+
+
+def _sides(run: Run, requests: Sequence[Request]) -> str:
+    """Returns the figures that a check with a `site` such as `majority` counts, if several sides had requests."""
+    parts = [f"{side}: {_answered(found)} of {len(found)}" for side, found in by_side(run, requests).items()]
+    return f" ({'; '.join(parts)})" if parts else ""
 
 
 def _worst_part(requests: Sequence[Request]) -> str:

@@ -11,14 +11,12 @@ from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 
 from capstan.checkers.checker import Check, Finding, Needs, nothing_to_check
-from capstan.checkers.clients.left_out import LeftOut
 from capstan.checkers.clients.requests import (
     HELD_BACK,
     Request,
     Silence,
     answers,
     by_group,
-    dealt_to_minority,
     due_within,
     format_answers,
     interrupted,
@@ -82,8 +80,7 @@ def _when_due(run: Run, request: Request) -> Operation:
 class _Measurement:
     """The requests that count, the shares of their outcomes, and which limits those break.
 
-    `late` answers came when the fault was over, `left_out` requests were interrupted, and the options have passed over
-    those that are `not_chosen`. Those `in_minority` are of clients that a cut has put there."""
+    `late` answers came when the fault was over, and `left_out` requests were interrupted."""
 
     requests: Sequence[Request]
     answered: float
@@ -92,8 +89,6 @@ class _Measurement:
     silence: Silence
     late: int
     left_out: int
-    not_chosen: int
-    in_minority: int
     too_few: bool
     too_many: bool
     too_long: bool
@@ -108,10 +103,6 @@ def _check_availability(run: Run, options: Options) -> Finding:
     summary, sentences = _summary(run, found, options), _describe(run, found.requests, found.left_out)
     if options["within"] is None and found.answered < 1:
         sentences.append(_silence(found))
-    if found.not_chosen:  # the summary is long already, and the scenario itself has asked for this
-        sentences.append(f"left out: {LeftOut.NOT_CHOSEN.describe(found.not_chosen)}")
-    if found.in_minority:
-        summary += f"; left out: {LeftOut.IN_MINORITY.describe(found.in_minority)}"
     finding = Finding("availability", "ok", summary, len(found.requests), sentences, {}, figures)
     if all(options[limit] is None for limit in ("atLeast", "atMost", "within")):
         return replace(finding, outcome="unknown", summary=f"{summary}; no limit is set")
@@ -121,11 +112,9 @@ def _check_availability(run: Run, options: Options) -> Finding:
 def _measure(run: Run, options: Options) -> _Measurement | None:
     """Decides whether the limits are kept. Returns None if no request counts."""
     chosen, unfinished = counted_windows(run, options["during"]), interrupted(run)
-    due = list(requests_of(run.operations))
-    matching = [r for r in due if of_these_clients(run, r, options)]
+    matching = [r for r in requests_of(run.operations) if of_these_clients(run, r, options)]
     left_out = {r.number for r in matching if r.number in unfinished and in_any_window(r.due, chosen)}
     matching = [r for r in matching if r.number not in unfinished]
-    matching, in_minority = _without_minority(run, matching, options)
     requests = due_within(matching, chosen)
     if not requests:
         return None
@@ -142,8 +131,6 @@ def _measure(run: Run, options: Options) -> _Measurement | None:
         silence,
         late,
         len(left_out),
-        sum(r.number not in unfinished for r in due) - len(requests) - in_minority,
-        in_minority,
         too_few=least is not None and answered < least,
         too_many=most is not None and (counts["ok"] - late) / len(requests) > most,
         too_long=within is not None and silence.seconds > within,
@@ -158,20 +145,13 @@ def share_answered_at_last(run: Run, options: Options) -> float:
     return sum(r.outcome == "ok" or r.error == HELD_BACK for r in found.requests) / len(found.requests)
 
 
-def _without_minority(run: Run, requests: list[Request], options: Options) -> tuple[list[Request], int]:
-    """Leaves out the requests of clients that a cut has dealt to the minority, unless the check names a site. Also
-    returns how many of those would have counted."""
-    if options["site"]:
-        return requests, 0
-    dealt, chosen = dealt_to_minority(run), counted_windows(run, options["during"])
-    left_out = sum(r.number in dealt and in_any_window(r.due, chosen) for r in requests)
-    return [r for r in requests if r.number not in dealt], left_out
-
-
 def _summary(run: Run, found: _Measurement, options: Options) -> str:
     """Returns the sentence that may become the verdict. The causes are left to the sentences below it."""
     least, most, answered = options["atLeast"], options["atMost"], found.answered
-    which, is_ok = _counted_requests(run, found, options), not (found.too_few or found.too_many or found.too_long)
+    which, is_ok = (
+        describe_requests(run, found.requests, options),
+        not (found.too_few or found.too_many or found.too_long),
+    )
     if most is not None and answered > most and not found.too_many:
         in_time = percent(answered - found.late / len(found.requests), most)
         late = f"{counted(found.late, 'answer')} came only when the fault was over"
@@ -191,9 +171,9 @@ def _summary(run: Run, found: _Measurement, options: Options) -> str:
     return "; ".join(parts)
 
 
-def _counted_requests(run: Run, found: _Measurement, options: Options) -> str:
+def describe_requests(run: Run, requests: Sequence[Request], options: Options) -> str:
     """Returns their number and their side, as in "120 operations in the minority"."""
-    site, operations = options["site"], [r.operation for r in found.requests]
+    site, operations = options["site"], [r.operation for r in requests]
     text = f"{len(operations)} {'requests' if all(o.asks_service for o in operations) else 'operations'}"
     if site in ("majority", "minority"):
         return f"{text} in the {site}"
@@ -257,7 +237,8 @@ def _describe(run: Run, requests: Sequence[Request], left_out: int) -> list[str]
         for group, found in groups.items()
         if several or found[0].operation.asks_service
     ]
-    sentences += _by_side(run, [r for r in requests if r.operation.asks_service])
+    for side, found in by_side(run, (r for r in requests if r.operation.asks_service)).items():
+        sentences.append(f"{side}: {sum(r.outcome == 'ok' for r in found)} of {len(found)} answered")
     sentences += map(_describe_counts, count_requests(run, (r for r in requests if not r.operation.asks_service)))
     if waited := len(requests) - len({r.number for r in requests}):
         text = f"a client that still waited for an answer could not send {counted(waited, 'request')}"
@@ -271,15 +252,13 @@ def _describe(run: Run, requests: Sequence[Request], left_out: int) -> list[str]
     return sentences
 
 
-def _by_side(run: Run, requests: Sequence[Request]) -> list[str]:
-    """Returns a sentence on each side of a partition, if several have had requests to Services."""
-    outcomes: dict[str, list[str]] = {}
+def by_side(run: Run, requests: Iterable[Request]) -> dict[str, list[Request]]:
+    """Returns the requests that were due on each side of a partition, or nothing unless several sides had some."""
+    sides: dict[str, list[Request]] = {}
     for request in requests:
         if side := _side(run, request):
-            outcomes.setdefault(side, []).append(request.outcome)
-    if len(outcomes) < 2:
-        return []
-    return [f"{side}: {found.count('ok')} of {len(found)} answered" for side, found in sorted(outcomes.items())]
+            sides.setdefault(side, []).append(request)
+    return dict(sorted(sides.items())) if len(sides) > 1 else {}
 
 
 def _describe_counts(counts: OperationCounts) -> str:

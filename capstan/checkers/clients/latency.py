@@ -4,15 +4,8 @@ import math
 from collections.abc import Mapping, Sequence
 
 from capstan.checkers.checker import Check, Finding, Needs, nothing_to_check
-from capstan.checkers.clients.availability import CLIENT_OPTIONS, of_these_clients
-from capstan.checkers.clients.left_out import LeftOut, with_left_out
-from capstan.checkers.clients.requests import (
-    Request,
-    dealt_to_minority,
-    interrupted,
-    matching_operations,
-    requests_of,
-)
+from capstan.checkers.clients.availability import CLIENT_OPTIONS, describe_requests, of_these_clients
+from capstan.checkers.clients.requests import interrupted, matching_operations, requests_of
 from capstan.checkers.fault_windows import counted_windows, in_any_window
 from capstan.checkers.numbers import apart
 from capstan.checkers.options import Option, Options
@@ -26,37 +19,25 @@ def percentiles_of(ordered: Sequence[float]) -> tuple[float, ...]:
     return tuple(percentile(ordered, p) for p in PERCENTS)
 
 
-def _never_answered(request: Request) -> bool:
-    """Returns whether a client of a run waited for it in vain. Of other histories, only answered operations count."""
-    return request.operation.turns is not None and (request.outcome == "unknown" or request.error == "Timeout")
-
-
 def _check_latency(run: Run, options: Options) -> Finding:
-    """A request without an answer is slower than all others. Otherwise a shorter timeout would improve the result."""
+    """A request without an answer is slower than all others. Otherwise a shorter timeout, or a server that refuses
+    what it cannot do in time, would improve the result."""
     chosen = counted_windows(run, options["during"])
-    due = list(requests_of(run.operations, interrupted(run)))
+    due = requests_of(run.operations, interrupted(run))
     requests = [r for r in due if in_any_window(r.due, chosen) and of_these_clients(run, r, options)]
-    reasons = [LeftOut.NOT_CHOSEN] * (len(due) - len(requests))
-    dealt = set() if options["site"] else dealt_to_minority(run)
-    reasons += [LeftOut.IN_MINORITY for r in requests if r.number in dealt]
-    requests = [r for r in requests if r.number not in dealt]
-    finding = _judge_latency(run, requests, options)
-    return with_left_out(finding, reasons + [LeftOut.REFUSED] * (len(requests) - finding.looked_at))
-
-
-def _judge_latency(run: Run, requests: Sequence[Request], options: Options) -> Finding:
+    # An imported history does not say how long its clients waited, so one without any answer has measured no time.
+    if not any(r.outcome == "ok" or r.operation.turns for r in requests):
+        return nothing_to_check("latency", matching_operations(run))
     answered = sorted((r for r in requests if r.outcome == "ok"), key=lambda r: -r.latency)
-    lost = [r for r in requests if _never_answered(r)]
-    if not answered and not lost:
-        return nothing_to_check("latency", f"answered {matching_operations(run)}")
+    lost = [r for r in requests if r.outcome != "ok"]
     took = [r.latency for r in reversed(answered)] + [math.inf] * len(lost)
     percent, most = options["percentile"], options["atMost"]
     value = percentile(took, percent)
     measured = {**dict(zip(("p50", "p95", "p99", "max"), percentiles_of(took), strict=True)), f"p{percent:g}": value}
     figures = {name: seconds for name, seconds in measured.items() if seconds < math.inf}
-    summary = f"p{percent:g} of {len(took)} operations "
+    summary = f"p{percent:g} of {describe_requests(run, requests, options)} "
     if value == math.inf:
-        summary += f"has no value, because {len(lost)} of them got no answer"
+        summary += f"has no value, because {len(lost)} of them were refused or got no answer"
     else:
         summary += f"is {apart(1000 * value, 1000 * (value if most is None else most))} ms"
     if most is None:

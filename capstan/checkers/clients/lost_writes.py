@@ -9,9 +9,9 @@ from typing import Any
 
 from capstan.checkers.checker import Check, CheckOutcome, Finding, Needs, summarize
 from capstan.checkers.clients.final_readers import FinalRead, FinalReaders, some_names
-from capstan.checkers.clients.left_out import LeftOut, with_left_out
 from capstan.checkers.clients.rollbacks import WITHOUT_ONE_REVISION, final_revision, rolled_back
 from capstan.checkers.clients.sessions import written_value
+from capstan.checkers.datatypes.tally import noting_left_out
 from capstan.checkers.options import Option, Options
 from capstan.checkers.validity.own_clients import values_read, values_written
 from capstan.history.record import FINAL_MODE, NEVER, Operation, freeze
@@ -127,8 +127,8 @@ def _check_lost_writes(run: Run, options: Options) -> Finding:
         losses.dropped += writes
         losses.violations.append((f'the store reports that it dropped {writes} writes to "{name}" in a conflict', ()))
     finding = _finding_of_losses(run, losses, options.values.get("atMost") or 0)
-    left_out = [LeftOut.NO_FINAL_VALUE] * losses.unjudged + [LeftOut.OVERWRITTEN] * losses.replaced
-    return with_left_out(_unless_silent(finding, readers), left_out)
+    left_out = {"writes whose key was not read afterwards": losses.unjudged, "overwritten writes": losses.replaced}
+    return noting_left_out(_unless_silent(finding, readers), left_out)
 
 
 def _finding_of_losses(run: Run, losses: _Losses, most: int) -> Finding:
@@ -412,16 +412,15 @@ def _check_duplicated_writes(run: Run, _: Options) -> Finding:
     """A value that was written once comes back after a later one had replaced it, appears at two revisions of a watch,
     or is twice in a list."""
     keys, readers = _keys(run.operations), FinalReaders(run.operations)
-    left_out: dict[int, LeftOut] = {}
     violations: list[WriteViolation] = []
     looked_at = 0
     for name, key in sorted(keys.items()):
         once = {value: numbers[0] for value, numbers in key.writes.items() if len(numbers) == 1 and value is not None}
-        left_out |= {n: LeftOut.SERIALIZABLE for n in key.reads if run.operations[n].mode == "serializable"}
+        stale = {n for n in key.reads if run.operations[n].mode == "serializable"}
         finals = readers.answers.get(name, ())
         if len({final.value for final in finals}) > 1:  # a replica that is behind has applied nothing twice
-            left_out |= {final.number: LeftOut.DISPUTED for final in finals}
-        reads = sorted((n for n in key.reads if n not in left_out), key=lambda n: run.operations[n].start)
+            stale |= {final.number for final in finals}
+        reads = sorted((n for n in key.reads if n not in stale), key=lambda n: run.operations[n].start)
         looked_at += len(reads)
         violations += _find_reappeared_values(run.operations, name, once, reads)
     count, put_twice = _put_twice(run, keys)
@@ -429,7 +428,7 @@ def _check_duplicated_writes(run: Run, _: Options) -> Finding:
     finding = _finding(
         "duplicated-writes", violations + put_twice + twice, looked_at + count + read, "reads and watch events"
     )
-    return with_left_out(_unless_silent(finding, readers), left_out.values())
+    return _unless_silent(finding, readers)
 
 
 def _find_reappeared_values(

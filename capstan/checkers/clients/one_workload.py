@@ -9,7 +9,6 @@ from typing import Any
 
 from capstan.checkers.checker import Check, Finding
 from capstan.checkers.clients.final_readers import READ_BY_ALL, FinalReaders
-from capstan.checkers.clients.left_out import LeftOut, with_left_out
 from capstan.checkers.clients.requests import workload_of
 from capstan.checkers.options import Option, Options
 from capstan.history.record import Operation
@@ -27,7 +26,7 @@ def for_one_workload(check: Check) -> Check:
         numbers = [n for n in range(len(run.operations)) if n not in left_out]
         part = replace(run, operations=tuple(run.operations[n] for n in numbers))
         finding = check.judge(_without_others(part, name) if name else part, options)
-        return with_left_out(replace(finding, evidence=_renumbered(finding.evidence, numbers)), left_out.values())
+        return replace(finding, evidence=_renumbered(finding.evidence, numbers))
 
     return replace(check, judge=judge, options={**check.options, "workload": OPTION})
 
@@ -39,19 +38,19 @@ def operations_read(run: Run, check: Check, options: Options) -> Sequence[Operat
     return [o for number, o in enumerate(run.operations) if number not in left_out] if left_out else run.operations
 
 
-def _left_out(run: Run, name: str, types: Sequence[str]) -> dict[int, LeftOut]:
-    """Returns the reason for each operation, by its number, that a check of these `types` of workload does not see."""
+def _left_out(run: Run, name: str, types: Sequence[str]) -> set[int]:
+    """Returns the numbers of the operations that a check of these `types` of workload does not see."""
     history, own = run.operations, run.meta.own_clients
     if not name and not own:
-        return {}
+        return set()
     repeated = FinalReaders(history).superseded
-    found = {n: LeftOut.SUPERSEDED for n in repeated if own.get(history[n].workload) in READ_BY_ALL}
+    found = {n for n in repeated if own.get(history[n].workload) in READ_BY_ALL}
     # To a check of registers, the read of a set or a counter would return a value that was never written.
     foreign = {workload for workload, type in own.items() if type not in types}
     keys = {key for o in history if workload_of(o) == name for key in _keys(o)} if name else set()
     for number, o in enumerate(history):
         if o.workload in foreign or (name and workload_of(o) != name and keys.isdisjoint(_keys(o))):
-            found[number] = LeftOut.OTHER_WORKLOAD
+            found.add(number)
     return found
 
 

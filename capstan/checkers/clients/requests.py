@@ -12,7 +12,8 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from capstan.checkers.fault_windows import Window, cuts_of, fault_end
+from capstan.checkers.clients.final_readers import some_names
+from capstan.checkers.fault_windows import Window, cuts_of
 from capstan.checkers.numbers import duration
 from capstan.history.record import CLIENT_OFF, FINAL_MODE, NEVER, Operation, Outcome
 from capstan.history.run import AT_ONCE, Run
@@ -89,25 +90,6 @@ def interrupted(run: Run) -> set[int]:
     return found | {n for n, o in enumerate(run.operations) if o.end == NEVER and not o.error and o.start >= since}
 
 
-def dealt_to_minority(run: Run) -> set[int]:
-    """Returns the numbers of the operations that a client without `at` made while a cut had put it in the minority,
-    and until its connections had recovered.
-
-    It is there to find wrong answers, and not at the scenario's wish, so its failures are no lack of availability."""
-    found: set[int] = set()
-    for cut in cuts_of(run):
-        clients, end = {place.client for place in cut.places if place.in_minority}, fault_end(cut, run)
-        for number, o in enumerate(run.operations if clients else ()):
-            if o.client not in clients:
-                continue
-            is_still_open = o.end == NEVER and not o.failure
-            if is_still_open or _waited_until(o) > cut.since:
-                found.add(number)
-            if o.outcome == "ok" and o.start > end:
-                clients.remove(o.client)
-    return found
-
-
 def workload_of(operation: Operation) -> str:
     """Returns the name of its workload. In folders of earlier releases only the client's name tells it."""
     return operation.workload or operation.client.rpartition("-client-")[0]
@@ -148,7 +130,7 @@ def format_answers(requests: Iterable[Request], most: int = 5) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Silence:
-    """A time in which the clients of one workload and site (`group`) wanted an answer and got none."""
+    """A time in which the clients of one workload, site and side (`group`) wanted an answer and got none."""
 
     seconds: float = 0.0
     since: float = 0.0
@@ -166,11 +148,26 @@ def _waited_until(operation: Operation) -> float:
     return operation.failure.time if operation.failure else 0.0
 
 
+def _by_place(run: Run, requests: Iterable[Request]) -> dict[str, list[Request]]:
+    """Returns the groups of `by_group`. One that a cut has parted is split, and each part is named by its clients."""
+    cuts, groups = cuts_of(run), by_group(requests)
+    for group, found in list(groups.items()):
+        clients = {request.operation.client for request in found}
+        places = {client: [place for cut in cuts if (place := cut.place_of(client))] for client in clients}
+        sides = {client: tuple(place.side for place in places[client]) for client in clients}
+        if len(parts := sorted(set(sides.values()), key=str)) > 1:
+            del groups[group]
+            for part in parts:
+                names = {places[client][0].client if part else client for client in clients if sides[client] == part}
+                groups[some_names(sorted(names))] = [r for r in found if sides[r.operation.client] == part]
+    return groups
+
+
 def longest_silence(run: Run, requests: Iterable[Request], windows: Sequence[Window] = ALWAYS) -> Silence:
     """Returns the longest time, within the windows, from a request until the next answer to its workload and site.
 
-    A site that gets answers does not hide one that gets none. A machine that is switched off stops waiting."""
-    groups = by_group(requests)
+    A site or side with answers does not hide one without any. A machine that is switched off stops waiting."""
+    groups = _by_place(run, requests)
     end = max((max(r.due, _waited_until(r.operation)) for g in groups.values() for r in g), default=0.0)
     longest = Silence()
     switched_off = [effect for fault in run.strikes for effect in fault.effects_of("powered off", "removed")]

@@ -9,7 +9,6 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from capstan.checkers.checker import Check, Finding, Needs, nothing_to_check
-from capstan.checkers.clients.left_out import LeftOut, with_left_out
 from capstan.checkers.options import Option, Options
 from capstan.history.record import Operation
 from capstan.history.run import Run
@@ -200,12 +199,6 @@ def violations(history: Sequence[Operation], guarantee: str, mode: str = "") -> 
 
 def _check_guarantees(name: str, guarantees: Sequence[str], run: Run, options: Options) -> Finding:
     mode = options["mode"]
-    others = (o for o in run.operations if o.kind not in KINDS or (o.kind == "read" and mode not in ("", o.mode)))
-    left_out = (LeftOut.OTHER_MODE if o.kind == "read" else LeftOut.OTHER_KIND for o in others)
-    return with_left_out(_judge_sessions(name, guarantees, run, mode), left_out)
-
-
-def _judge_sessions(name: str, guarantees: Sequence[str], run: Run, mode: str) -> Finding:
     looked = {g: _looked_at(run.operations, g, mode) for g in guarantees}
     wrong = {g: found for g in guarantees if (found := violations(run.operations, g, mode))}
     blind = [g for g in guarantees if g in _NEED_REVISIONS and "register" in run.meta.own_clients.values()]

@@ -12,8 +12,8 @@ from fnmatch import fnmatchcase
 from typing import Any
 
 from capstan.checkers.checker import Check, Finding, Needs, nothing_to_check
-from capstan.checkers.clients.left_out import LeftOut, with_left_out
 from capstan.checkers.clients.sessions import written_value
+from capstan.checkers.datatypes.tally import noting_left_out
 from capstan.checkers.fault_windows import DURING_OPTION, counted_windows, in_any_window, is_on_side
 from capstan.checkers.numbers import apart, percent
 from capstan.checkers.options import Option, Options
@@ -113,14 +113,10 @@ def _check_staleness(run: Run, options: Options) -> Finding:
     chosen = counted_windows(run, options["during"])
     history = run.operations
     counted = [s for s in measure_staleness(history) if _counts(run, history[s.number], options, chosen)]
-    judged = {each.number for each in counted}
-    others = (o for n, o in enumerate(history) if o.kind == "read" and o.outcome == "ok" and n not in judged)
-    left_out = (
-        LeftOut.UNTRACED if _counts(run, o, options, chosen) else LeftOut.OTHER_READ
-        for o in others
-        if not o.asks_service
-    )
-    return with_left_out(_judge_staleness(run, counted, options), left_out)
+    reads = (o for o in history if o.kind == "read" and o.outcome == "ok" and not o.asks_service)
+    untraced = sum(_counts(run, o, options, chosen) for o in reads) - len(counted)
+    left_out = {"reads whose value has no known write": max(0, untraced)}
+    return noting_left_out(_judge_staleness(run, counted, options), left_out)
 
 
 def _judge_staleness(run: Run, counted: Sequence[ReadStaleness], options: Options) -> Finding:

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from capstan.checkers.checker import Check, CheckOutcome, Finding, Needs, nothing_to_check
-from capstan.checkers.clients.left_out import LeftOut, with_left_out
+from capstan.checkers.datatypes.tally import noting_left_out
 from capstan.checkers.linearizability.anomalies import Anomaly, find_anomaly
 from capstan.checkers.linearizability.lock_models import LeaseModel, LockModel
 from capstan.checkers.linearizability.models import CasRegister, Model
@@ -128,14 +128,12 @@ KINDS: Mapping[str, tuple[str, ...]] = {
 _CHECK_OUTCOMES: Mapping[SearchOutcome, CheckOutcome] = {"ok": "ok", "illegal": "violated", "unknown": "unknown"}
 
 
-def select_operations(
-    history: Sequence[Operation], kinds: Sequence[str], keys: Sequence[str], all_modes: bool
-) -> list[int]:
-    """Numbers of the operations to check. `all_modes`: serializable reads too."""
+def select_operations(history: Sequence[Operation], kinds: Sequence[str], keys: Sequence[str]) -> list[int]:
+    """Numbers of the operations to check."""
     return [
         number
         for number, o in enumerate(history)
-        if o.kind in kinds and (all_modes or o.mode != "serializable") and (not keys or o.key in keys)
+        if o.kind in kinds and (not keys or o.key in keys)
         if not o.asks_service
     ]
 
@@ -156,13 +154,14 @@ def _model_applies(model: str, key: str, locks: frozenset[str], leases: frozense
 def check_linearizable(run: Run, options: Options) -> Finding:
     name, kinds, serializable = options["model"], KINDS[options["model"]], options["serializable"]
     # With revisions a serializable read can be checked too: its answer must fit the revision that it names.
-    numbers = select_operations(run.operations, kinds, options["keys"], serializable or name == "keyspace")
+    numbers = select_operations(run.operations, kinds, options["keys"])
     locks = frozenset(o.key for o in run.operations if o.kind == "acquire")
     leases = frozenset(o.key for o in run.operations if o.kind == "grant")
     if leases or name in ("lock", "lease"):
         numbers = [n for n in numbers if _model_applies(name, run.operations[n].key, locks, leases)]
     history = [run.operations[n] for n in numbers]
     by_revisions = name == "keyspace" and has_revisions(history) and not any(o.kind == "append" for o in history)
+    chosen = len(numbers)
     if not (serializable or by_revisions):
         numbers = [n for n in numbers if run.operations[n].mode != "serializable"]
         history = [run.operations[n] for n in numbers]
@@ -177,15 +176,7 @@ def check_linearizable(run: Run, options: Options) -> Finding:
     else:
         budget = Budget(options["steps"], options["seconds"], options.clock, options["configurations"])
         finding = _finding(check_history(history, create_model(name, options["clockRate"]), budget), numbers, answered)
-    checked = set(numbers)
-    return with_left_out(finding, (_why_left_out(o, options) for n, o in enumerate(run.operations) if n not in checked))
-
-
-def _why_left_out(o: Operation, options: Options) -> LeftOut:
-    if options["keys"] and o.key not in options["keys"]:
-        return LeftOut.OTHER_KEY
-    may_be_stale = o.mode == "serializable" and o.kind in KINDS[options["model"]] and not options["serializable"]
-    return LeftOut.SERIALIZABLE if may_be_stale else LeftOut.OTHER_KIND
+    return noting_left_out(finding, {"serializable reads": chosen - len(numbers)})
 
 
 def _check_by_revisions(history: Sequence[Operation], numbers: Sequence[int], answered: int) -> Finding:

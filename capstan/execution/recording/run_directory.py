@@ -380,7 +380,9 @@ def _strike(data: dict[str, Any]) -> InjectedFault:
     if data.get("absences") is not None:
         rest["absences"] = tuple(Absence(**row) for row in data["absences"])
     rest["evictions"] = tuple(Eviction(**row | {"budgets": tuple(row["budgets"])}) for row in data.get("evictions", ()))
-    rest["places"] = tuple(ClientPlace(**row) for row in data.get("places", ()))
+    rest["places"] = tuple(
+        ClientPlace(r["client"], r["side"], r["beside"], r["reason"]) for r in data.get("places", ())
+    )
     rest["passing_rules"] = tuple(data.get("passing_rules", ()))
     rest["objects"] = tuple(map(tuple, data.get("objects", ())))
     losses = None if data.get("losses") is None else tuple(map(VolumeLoss.from_data, data["losses"]))

@@ -255,8 +255,7 @@ def _deal_out(
             continue
         hosts = tuple(seen_from(viewer, in_world(client.cluster, client.name)) for client in beside)
         cut.client_rules += links.rules_beside(server, hosts)
-        in_minority = links.is_in_minority(server)
-        cut.places += [ClientPlace(client.name, side, client.server, "server", in_minority) for client in beside]
+        cut.places += [ClientPlace(client.name, side, client.server, "server") for client in beside]
 
 
 def _side_with(groups: Sequence[Names], host: str, machine: str) -> int | None:

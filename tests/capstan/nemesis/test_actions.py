@@ -271,7 +271,7 @@ def test_a_minority_with_the_leader_may_be_cut_off_one_way() -> None:
     (cut,) = run.strikes
     (alone,), others = cut.groups
     assert cut.name == f"partition minority-with-leader: {alone} | {','.join(others)} (one way)"
-    (client,) = (place.client for place in cut.places if place.in_minority)
+    (client,) = (place.client for place in cut.places if place.side == 0)
     assert {run.meta.machines[link.src] for link in cut.links if link.hit and link.src != client} == {alone}
 
 

@@ -70,7 +70,7 @@ def test_neither_the_calm_time_nor_another_site_hides_an_outage():
     served = [write(1, at, at + 0.01, site="master-1") for at in range(10)]
     cut_off = [write(1, at, at + 0.01, site="master-0", outcome="fail" if 4 <= at < 6 else "ok") for at in range(10)]
     assert screen(run(operations=served + cut_off, strikes=[cut(4, 6)])).splitlines()[2] == (
-        "During the fault, clients got answers to 2 of 4 requests (worst part: 0 of 2 requests at master-0). "
+        "During the fault, clients got answers to 2 of 4 requests (majority: 2 of 2; minority: 0 of 2). "
         "The longest time without any answer was 2.01 s, for master-0."
     )
 

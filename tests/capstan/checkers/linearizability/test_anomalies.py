@@ -78,10 +78,10 @@ def test_what_is_left_out_is_counted_and_keeps_the_numbers_of_the_evidence():
     history = [write(7, 0, 1, key="y", workload="other"), read(None, 5, 6, mode="serializable", **ours)]
     history += [write(1, 1, 2, **ours), write(2, 3, 4, **ours)]
     finding = run_check("linearizable", run(operations=history), keys="x")
-    assert finding.summary.endswith("; left out: 1 operation on other keys, 1 serializable read that may be stale")
+    assert (finding.looked_at, finding.figures["leftOut"]) == (2, 1)
     finding = run_check("linearizable", run(operations=[*history, read(1, 5, 6, **ours)]), **ours)
     assert (finding.evidence["operations"], finding.evidence["witnesses"]) == ([4], [2, 3])
-    assert (finding.because[-1], finding.figures["leftOut"]) == ("also left out: 1 operation of other workloads", 2)
+    assert finding.figures["leftOut"] == 1
 
 
 def register_history(rng):

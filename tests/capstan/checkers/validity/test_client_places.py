@@ -186,12 +186,15 @@ checks: [{ALL}]
 
 @pytest.mark.slow
 @pytest.mark.parametrize("fault", ["master-0 | rest", "isolate: store-0"])
-def test_clients_of_the_store_are_dealt_out_and_only_the_majority_must_answer(fault):
-    checks = f"linearizable, availability: {{atLeast: 60%, within: 1s}}, {minority('atMost: 0%')}"
-    verdict = verdict_of(store(cut(fault, 2), checks=checks))
-    assert (verdict.outcome, verdict.untested) == ("holds", ()), verdict.reason
-    assert verdict.places.where == ("The clients were on every side.",)
-    assert "of clients without `at` in the minority" in verdict.results[1].finding.summary
+def test_clients_of_the_store_are_dealt_out_and_all_count_unless_a_site_is_named(fault):
+    limits = ["availability: {atLeast: 90%, during: partition", "availability: {within: 1s", "latency: {atMost: 1s"]
+    checks = [f"{limit}{site}}}" for site in ("", ", site: majority") for limit in limits]
+    timeline = f"{{moveLeader: store-1, mayMiss: true}}, wait: 300ms, {cut(fault, 2)}"
+    _, verdict = play(load(store(timeline, checks=", ".join([*checks, minority("atMost: 0%")]))), 0)
+    findings = [result.finding for result in verdict.results]
+    assert [finding.outcome for finding in findings] == ["violated"] * 3 + ["ok"] * 4
+    assert findings[0].looked_at == findings[3].looked_at + findings[6].looked_at
+    assert findings[1].figures["silence"] > 1.9
 
 
 @pytest.mark.slow

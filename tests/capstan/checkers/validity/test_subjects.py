@@ -199,7 +199,7 @@ def test_latency_alone_does_not_vouch_for_requests_that_failed():
     asking = {"key": "http/web", "workload": "shop", "service": "default/web"}
     requests = (read(200, 1, 2, **asking), read(None, 4, 5, outcome="fail", error="refused", **asking))
     case = replace(shop(fault("kill", "pod/default/db-0")), operations=requests)
-    assert untested(case, ManualCheckRequest("latency", {"atMost": "2s"})) == ("failures-uncounted",)
+    assert evaluate(case, [ManualCheckRequest("latency", {"atMost": "2s"})]).outcome == "violated"
     assert untested(case, ManualCheckRequest("availability", {"atLeast": "50%"})) == ()
 
 
