@@ -68,12 +68,15 @@ CASES = {
     ),
     # A partition spares the clients outside of the cluster, so for them it is no equal of the others.
     "a node is cut off": (WEB, cuts(NODE, "22s")[::2], "ok"),
-    "a node is cut off briefly": (WEB, cuts(NODE, "500ms")[::3], "unknown"),
+    "a node is cut off briefly": (WEB, cuts(NODE, "500ms")[::3], "ok"),
     "a pod ends": (WEB, [{"restart": POD}, {"kill": POD, "for": "1ms"}], "ok"),
     "a kubelet ends": (WEB, [{"kill": "kubelet-0", "for": "22s"}], "ok"),
-    "a kubelet ends again and again": (WEB, [{"crashLoop": "kubelet-0", "for": "22s"}], "unknown"),
-    "a proxy ends": (WEB, [{"kill": "proxy-0", "for": "22s"}], "unknown"),
+    "a kubelet ends again and again": (WEB, [{"crashLoop": "kubelet-0", "for": "22s"}], "ok"),
+    "a proxy ends": (WEB, [{"kill": "proxy-0", "for": "22s"}], "ok"),
 }
+
+MOVING = ("a node is cut off", "a pod ends", "a kubelet ends")
+"""In the other cases of `WEB` no pod has to move, so nothing is timed."""
 
 
 def pytest_generate_tests(metafunc):
@@ -103,6 +106,7 @@ def test_all_spellings_get_the_same_from_every_check(case, each_seed):
         said.append({(n, each.finding.check): each.finding.outcome for n, each in enumerate(results)})
         asked = [each.finding for each in results if each.finding.check == "failover"][stage is not WEB]
         assert asked.outcome == failover, f"{entry}: {asked.summary}"
+        assert stage is not WEB or bool(asked.figures) == (case in MOVING), f"{entry}: {asked.summary}"
     for entry, outcomes in zip(spellings, said, strict=True):
         assert outcomes == said[0], entry
 

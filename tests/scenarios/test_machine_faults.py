@@ -179,12 +179,12 @@ SHUTDOWN = {"poweroff": "worker-1", "way": "graceful"}
     [
         ([{**SHUTDOWN, "for": 3}], "ok"),
         ([{"runtime": "worker-1", "for": 7}], "ok"),
-        ([{"runtime": "worker-1", "for": 2.5}], "unknown"),
+        ([{"runtime": "worker-1", "for": 2.5}], "nothing moved"),
         ([{"cordon": "worker-0, worker-2", "for": 6}, {**SHUTDOWN, "for": 7}], "violated"),
     ],
 )
 @pytest.mark.slow
-@pytest.mark.fast(outcome="unknown")
+@pytest.mark.fast(outcome="nothing moved")
 def test_the_check_failover_judges_a_node_that_announces_its_loss(timeline, outcome):
     shape = {"masters": 1, "workers": 3, "kubelet": PERIODS, "objects": ["deployment-spread.yaml"]}
     document = {
@@ -199,7 +199,8 @@ def test_the_check_failover_judges_a_node_that_announces_its_loss(timeline, outc
     }
     scenario = reader.read(json.dumps(document), "failover.yaml", None, CHECKS)
     finding = evaluate(simulate(scenario, 0), scenario.checks).results[0].finding
-    assert finding.outcome == outcome, finding.summary
+    expected = ("ok", False) if outcome == "nothing moved" else (outcome, True)
+    assert (finding.outcome, "evicted" in finding.figures) == expected, finding.summary
 
 
 def set_clock_back(cluster):

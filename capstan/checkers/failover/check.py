@@ -1,11 +1,10 @@
 """The check "failover": how long until a new leader was elected, or until a workload's lost pods were back.
 
-The bound is the scenario's, or what `timeline.py` predicts from the run's timers. A new leading
-controller manager starts its timers anew, so the latest predicted times then count from its election.
+The bound is the scenario's, or what `timeline.py` and `delays.py` predict from the run's timers and the pods.
 
 A new leader is demanded if the old one has ended, and may be the same host again. One is also demanded if the leader
-was stopped or cut off from its majority for longer than its timeout, while others could take over. The pods of a node
-have to be replaced only if its kubelet was away until their eviction was due. A shorter fault leaves the check unknown.
+was stopped or cut off from its majority for longer than its timeout, while others could take over. A shorter fault
+leaves the check unknown. The pods of a node have to move only if it was away until their eviction was due.
 
 Killed containers and deleted pods (`pod_outages`) are judged only in a run without a lost node to judge, because the
 steps of the two have the same names and count from different moments.
@@ -20,6 +19,7 @@ from typing import NamedTuple
 
 from capstan.checkers.checker import Check, Finding, Needs, PodChoice, nothing_to_check
 from capstan.checkers.clients.acknowledged import is_acknowledged_write
+from capstan.checkers.failover.delays import Delays
 from capstan.checkers.failover.elections import Election, leader_at, leader_elections
 from capstan.checkers.failover.leaderships import leaderships_of
 from capstan.checkers.failover.lost_hosts import (
@@ -30,21 +30,30 @@ from capstan.checkers.failover.lost_hosts import (
     lost_nodes,
     timing_of,
 )
-from capstan.checkers.failover.pod_outages import PodOutage, pod_outages, restart_counts, struck_pods
-from capstan.checkers.failover.timeline import FailoverStep, FailoverTimeline, Object
+from capstan.checkers.failover.pod_outages import (
+    PodOutage,
+    disturbed_from,
+    pod_outages,
+    restart_counts,
+    starts_by_timers,
+    struck_pods,
+)
+from capstan.checkers.failover.timeline import STEPS, FailoverStep, FailoverTimeline, Object
 from capstan.checkers.fault_windows import Window, fault_end, hitting, struck_by
 from capstan.checkers.object_checks import observer_events
 from capstan.checkers.options import Option, Options
 from capstan.checkers.reach import Reach
+from capstan.history.effects import NOT_RUNNING
 from capstan.history.run import InjectedFault, ObjectEvent, Run
 from cluster.api import meta, views
 from cluster.api.pod_selectors import PodSelector, parse_pods, split_namespace
 from cluster.api.selectors import from_workload_selector
 from cluster.base.errors import StatusError
+from cluster.base.wording import counted
+from cluster.faults.rules import POD
 
 NAME = "failover"
 NODE_LEASE_NAMESPACE = "kube-node-lease"
-_MANAGER = "kube-controller-manager"
 
 
 class _Cause(IntEnum):
@@ -111,6 +120,9 @@ def _check_failover(run: Run, options: Options) -> Finding:
         _check_workload_failover(run, selector, options, report)
         if not report.looked_at:
             _check_pod_outages(run, selector, options, report)
+        if not report.looked_at and (kept := _kept_pods(run, selector)):
+            why = report.excuses[0] if report.excuses else f"{options['workload']} has kept {counted(kept, 'pod')}"
+            return Finding(NAME, "ok", f"no pod had to move: {why}", kept, report.excuses)
     else:
         what = f"faults that took away the leader of {options['role']}"
         _check_leader_failover(run, options, report)
@@ -238,34 +250,110 @@ def _excuse(loss: Loss, otherwise: str) -> str:
 
 
 def _check_workload_failover(run: Run, selector: PodSelector, options: Options, report: _FailoverReport) -> None:
+    judged: set[tuple[str, float]] = set()
     for fault in run.strikes:
-        announced = list(announced_losses(run, fault))
-        for loss, noticed in announced:
-            timeline = _timeline(run, selector, options, loss, is_announced=True)
-            steps = timeline.announced_steps(loss.since, timing_of(run), noticed)
-            if timeline.victims:
-                _check_announced(run, selector, fault, loss, steps, options, report)
-        for loss in _longest_losses(run, fault):
-            node = loss.name
-            timeline = _timeline(run, selector, options, loss)
-            if not timeline.victims or any(each.name == node for each, _ in announced):
-                continue
-            renewals = _renewals(run, node)
+        for loss, noticed in _node_losses(run, fault):
+            renewals = _renewals(run, loss.name)
             renewed = max((time for time in renewals if time <= loss.since), default=loss.since)
-            steps = [_after_takeovers(run, step, renewed, loss) for step in timeline.steps(renewed, timing_of(run))]
-            eviction = next(step for step in steps if step.name == "evicted")
-            is_due = loss.is_replaceable and loss.until - renewed > eviction.predicted[1]
-            back = min((time for time in renewals if time > loss.until), default=math.inf)
-            # If the node was back for long enough to be missed anew, the eviction is the work of a later loss.
-            latest = back + timing_of(run).node_monitor_grace
-            has_evicted = eviction.seconds is not None and renewed + eviction.seconds < latest
-            if not has_evicted and not is_due:
-                report.excuses.append(_excuse(loss, "the control plane was away too"))
+            timeline = _timeline(run, selector, options, loss, is_announced=noticed is not None)
+            if not timeline.to_move or (loss.name, renewed) in judged:  # a node that is away cannot be lost again
                 continue
-            report.looked_at += 1
-            report.hosts += [node, timeline.new_node, *struck_by([fault])]
-            _check_steps(f"{node} ({fault.name} at {fault.since:.1f} s)", steps, options, report)
-            _record_node_outage(run, selector, loss, steps, loss.since - renewed, report)
+            origin = loss.since if timeline.is_announced else renewed
+            delays = Delays(run, loss)
+            steps = delays.added_to(timeline.steps(origin, timing_of(run), noticed or 0.0), origin)
+            # If the node was back for long enough to be missed anew, the eviction is the work of a later loss.
+            back = min((time for time in renewals if time > loss.until), default=math.inf)
+            evicted, _ = timeline.seen.get("evicted", (math.inf, ""))
+            case = _NodeCase(fault, loss, timeline, origin, steps, delays.are_evictions_stopped)
+            if evicted < back + timing_of(run).node_monitor_grace or _had_to_move(run, case, options["within"], report):
+                judged.add((loss.name, renewed))
+                report.looked_at += 1
+                report.hosts += [loss.name, *sorted(timeline.new_nodes), *struck_by([fault])]
+                predicted = _predictions(run, case)
+                _check_steps(run, case, predicted, options["within"], report)
+                _record_node_outage(run, selector, case, predicted, report)
+
+
+class _NodeCase(NamedTuple):
+    """One loss of a node with pods of the workload. Its `steps` count from `origin`."""
+
+    fault: InjectedFault
+    loss: Loss
+    timeline: FailoverTimeline
+    origin: float
+    steps: list[FailoverStep]
+    are_evictions_stopped: bool
+
+
+def _node_losses(run: Run, fault: InjectedFault) -> Iterable[tuple[Loss, float | None]]:
+    """Returns one loss for each node, and if the node has announced it, how long it may take to notice it."""
+    longest = {loss.name: (loss, None) for loss in sorted(lost_nodes(run, fault), key=attrgetter("seconds"))}
+    return (longest | {each[0].name: each for each in announced_losses(run, fault)}).values()
+
+
+def _had_to_move(run: Run, case: _NodeCase, within: float | None, report: _FailoverReport) -> bool:
+    """Returns whether pods that were not evicted should have been. If not, the report gets the reason."""
+    loss, eviction = case.loss, next(step for step in case.steps if step.name == "evicted")
+    head, toleration = f"{loss.name} was away for {loss.seconds:.2f} s", case.timeline.toleration
+    # `is_replaceable` accounts for the hosts that were away, but for no other kind of fault.
+    others = (each for each in hitting(run) if each is not case.fault and not each.did("cut", "cordoned", *NOT_RUNNING))
+    if case.are_evictions_stopped and not case.fault.did("containers ended"):
+        report.excuses.append(f"{head}, but its pods ran on, and the controller of nodes had stopped evictions")
+        return False
+    if within is not None and loss.seconds > within:
+        return True
+    if within is not None or loss.until - case.origin <= eviction.predicted[1]:
+        if toleration == math.inf or case.fault.planned or loss.until < _healing_after(run, loss.since):
+            tolerated = "for ever" if toleration == math.inf else f"for {toleration:g} s once it is tainted"
+            report.excuses.append(f"{head}, and its pods tolerate that {tolerated}")
+            return False
+        why = f"since the timeline ended first; give the fault `for: {math.ceil(case.steps[-1].predicted[1])}s` or more"
+    elif case.are_evictions_stopped:
+        why = "since the controller of nodes had stopped evictions; state a limit with `within`"
+    elif not loss.is_replaceable or disturbed_from(run, case.origin, others) <= loss.until:
+        why = "but the control plane was away or something else interfered; state a limit with `within`"
+    else:
+        return True
+    report.looked_at += 1
+    report.add(f"{head} and its pods were not evicted, {why}", False)
+    report.undecided.append(report.sentences[-1])
+    for name in (*STEPS[STEPS.index("evicted") :], "repair", "recovery", "outage"):
+        report.record_max(name, None)
+    return False
+
+
+def _predictions(run: Run, case: _NodeCase) -> dict[str, tuple[float, float]]:
+    """Leaves out the steps that depend on more than the timers, as `pod_outages.py` does.
+
+    Another lost node delays only what `Delays` knows of, unless it gets a replacement. A lack of room is no excuse."""
+    losses = [(other, list(_node_losses(run, other))) for other in hitting(run)]
+    others = (other for other, lost in losses if not lost and other is not case.fault and not other.did("cordoned"))
+    calm = disturbed_from(run, case.origin, others) - case.origin if "evicted" in case.timeline.seen else math.inf
+    bound, _ = case.timeline.seen.get("bound", (math.inf, ""))
+    started, _ = case.timeline.seen.get("running", (math.inf, ""))
+    away = {loss.name for _, lost in losses for loss, _ in lost if loss.since < started and bound < loss.until}
+    starts = all(map(starts_by_timers, case.timeline.to_move.values())) and away.isdisjoint(case.timeline.new_nodes)
+    return {
+        step.name: step.predicted
+        for step in case.steps
+        if step.predicted[1] < math.inf
+        and (step.predicted[1] if step.seconds is None else step.seconds) <= calm
+        and (starts or step.name not in ("running", "endpoint added"))
+    }
+
+
+def _kept_pods(run: Run, selector: PodSelector) -> int:
+    """Returns how many pods the workload had at the first fault, if all have stayed. A crashing one has not."""
+    faults = hitting(run)
+    since = min((fault.since for fault in faults), default=-math.inf)
+    pods = [pod for pod in _pods_at(run, math.nextafter(since, -math.inf)) if selector.matches(pod) and _stays(pod)]
+    at_end = {meta.uid_of(pod) for pod in _pods_at(run, math.inf) if _stays(pod)}
+    struck = {name for fault in faults for effect in fault.effects_of(*NOT_RUNNING) for name in effect.targets}
+    return len(pods) if all(meta.uid_of(pod) in at_end and POD + meta.key_of(pod) not in struck for pod in pods) else 0
+
+
+def _stays(pod: Object) -> bool:
+    return bool(views.pod_node(pod)) and not meta.deleting(pod) and not views.pod_terminal(pod)
 
 
 def _service(selector: PodSelector, options: Options) -> tuple[str, str]:
@@ -274,9 +362,7 @@ def _service(selector: PodSelector, options: Options) -> tuple[str, str]:
     return split_namespace(options["service"])[0] or selector.namespace, name
 
 
-def _timeline(
-    run: Run, selector: PodSelector, options: Options, loss: Loss, *, is_announced: bool = False
-) -> FailoverTimeline:
+def _timeline(run: Run, selector: PodSelector, options: Options, loss: Loss, *, is_announced: bool) -> FailoverTimeline:
     namespace, service = _service(selector, options)
     timeline = FailoverTimeline(loss.name, {}, service, is_announced=is_announced)
     timeline.start(list(filter(selector.matches, _pods_at(run, loss.since))))
@@ -286,77 +372,57 @@ def _timeline(
     return timeline
 
 
-def _check_announced(
-    run: Run,
-    selector: PodSelector,
-    fault: InjectedFault,
-    loss: Loss,
-    steps: list[FailoverStep],
-    options: Options,
-    report: _FailoverReport,
-) -> None:
-    """Judges a shutdown or a failed runtime, whose steps count from the fault."""
-    steps = [_after_takeovers(run, step, loss.since, loss) for step in steps]
-    eviction = next(step for step in steps if step.name == "evicted")
-    has_evicted = eviction.seconds is not None and eviction.seconds <= loss.seconds + timing_of(run).node_monitor_grace
-    if not has_evicted and not (loss.is_replaceable and loss.seconds > eviction.predicted[1]):
-        report.excuses.append(_excuse(loss, "the control plane was away too"))
-        return
-    report.looked_at += 1
-    report.hosts += [loss.name, *struck_by([fault])]
-    during = [step for step in steps if step.name != "tainted" or (step.seconds or math.inf) <= loss.seconds]
-    _check_steps(f"{loss.name} ({fault.name} at {fault.since:.1f} s)", during, options, report, "the fault")
-    _record_node_outage(run, selector, loss, steps, 0.0, report)
-
-
-def _after_takeovers(run: Run, step: FailoverStep, renewed: float, loss: Loss) -> FailoverStep:
-    """Returns the step with its latest time counted from the last election of a manager that came before it."""
-    until = loss.until + leader_timeout(run, _MANAGER, loss.until) if step.seconds is None else renewed + step.seconds
-    delays = (time - renewed for time, _ in leader_elections(run, _MANAGER) if renewed < time <= until)
-    return step.after_election(max(delays, default=0.0))
-
-
 def _renewals(run: Run, node: str) -> list[float]:
     """Returns the times at which the node renewed its Lease."""
     lease = f"{NODE_LEASE_NAMESPACE}/{node}"
     return [event.time for event in observer_events(run, "Lease") if meta.key_of(event.object) == lease]
 
 
-def _longest_losses(run: Run, fault: InjectedFault) -> Iterable[Loss]:
-    """Returns one loss for each node, also if its kubelet has ended again and again."""
-    return {loss.name: loss for loss in sorted(lost_nodes(run, fault), key=attrgetter("seconds"))}.values()
-
-
 def _check_steps(
-    subject: str, steps: list[FailoverStep], options: Options, report: _FailoverReport, origin: str = "the last renewal"
+    run: Run,
+    case: _NodeCase,
+    predicted: Mapping[str, tuple[float, float]],
+    within: float | None,
+    report: _FailoverReport,
 ) -> None:
-    """With a bound only the last step counts: the endpoint of the new pod, or without a Service the running pod."""
-    within = options["within"]
-    has_service = any(s.name.startswith("endpoint") and s.seconds is not None for s in steps)
+    """With a bound only the last step counts: the endpoints of the new pods, or without a Service the running pods."""
+    fault, loss, is_announced = case.fault, case.loss, case.timeline.is_announced
+    has_service = any(step.name.startswith("endpoint") and step.seconds is not None for step in case.steps)
+    steps = [step for step in case.steps if has_service or not step.name.startswith("endpoint")]
+    if is_announced:  # the node may be back before it is tainted
+        steps = [step for step in steps if step.name != "tainted" or (step.seconds or math.inf) <= loss.seconds]
+    watched, origin = _watched_after(run, case.origin), "the fault" if is_announced else "the last renewal"
     for step in steps:
-        if step.name.startswith("endpoint") and not has_service:
-            continue
-        head = f"{subject}: {step.name}"
-        last = step.name == ("endpoint added" if has_service else "running")
-        report.record_max(step.name, step.seconds, step.predicted)
-        if step.seconds is None:
-            report.add(f"{head} was not seen", last)
-            continue
-        earliest, latest = step.predicted
+        head = f"{loss.name} ({fault.name} at {fault.since:.1f} s): {step.name}"
+        report.record_max(step.name, step.seconds, predicted.get(step.name))
+        earliest, latest = predicted.get(step.name, (0.0, math.inf))
+        expected = f" (expected: {earliest:.1f} to {latest:.1f} s)" if step.name in predicted else ""
         if within is not None:
-            expected, wrong = f"within {within:.1f} s", last and step.seconds > within
-        else:
-            expected = f"{earliest:.1f} to {latest:.1f} s"
-            wrong = not earliest - 0.5 <= step.seconds <= latest
-        report.add(f"{head} {step.seconds:.3f} s after {origin} (expected: {expected}): {step.what}", wrong)
+            earliest, latest, expected = (
+                0.0,
+                within if step is steps[-1] else math.inf,
+                f" (expected: within {within:.1f} s)",
+            )
+        if step.seconds is not None:
+            is_wrong = not earliest - 0.5 <= step.seconds <= latest
+            report.add(f"{head} {step.seconds:.3f} s after {origin}{expected}: {step.what}", is_wrong)
+            continue
+        is_late = step.name not in ("endpoint removed", "tainted") and watched > latest
+        report.add(f"{head} was not seen in the {watched:.1f} s after {origin}{expected}", is_late)
+        if step is steps[-1] and not is_late:
+            report.undecided.append(f"{report.sentences[-1]}; let the run last longer, or state a limit with `within`")
 
 
 def _record_node_outage(
-    run: Run, selector: PodSelector, loss: Loss, steps: list[FailoverStep], silent: float, report: _FailoverReport
+    run: Run,
+    selector: PodSelector,
+    case: _NodeCase,
+    predictions: Mapping[str, tuple[float, float]],
+    report: _FailoverReport,
 ) -> None:
-    """The `steps` count from `silent` seconds before the fault."""
-    seen = {step.name: step.seconds - silent for step in steps if step.seconds is not None}
-    predicted = {step.name: (max(step.predicted[0] - silent, 0.0), step.predicted[1] - silent) for step in steps}
+    loss, silent = case.loss, case.loss.since - case.origin
+    seen = {step.name: step.seconds - silent for step in case.steps if step.seconds is not None}
+    predicted = {name: (max(least - silent, 0.0), most - silent) for name, (least, most) in predictions.items()}
     has_service = any(name.startswith("endpoint") for name in seen)
     others = [pod for pod in _pods_at(run, loss.since) if selector.matches(pod) and views.pod_node(pod) != loss.name]
     has_spare = _has_spare(run, others, loss.since, loss.since + seen.get("running", math.inf))
@@ -522,7 +588,7 @@ CHECKS: Mapping[str, Check] = {
             "within": Option(
                 "duration",
                 "the most time since the fault (a silent node: since its last renewal); empty: no limit for "
-                "leaders, the prediction from the timers for pods, which a new leading controller manager starts anew",
+                "leaders, and for pods the prediction from the timers, their tolerations and the rate of taints",
             ),
         },
         about="store",

@@ -106,7 +106,8 @@ def _outage(
     if endpoints is None:
         steps = tuple(step for step in steps if not step.startswith("endpoint"))
     seen = {step: time - fault.since for step, time in (times | (endpoints or {})).items() if time is not None}
-    return PodOutage(pod, steps, seen, _without_disturbed(run, fault, latest))
+    calm = disturbed_from(run, fault.since, (other for other in hitting(run) if other is not fault)) - fault.since
+    return PodOutage(pod, steps, seen, {step: seconds for step, seconds in latest.items() if seconds <= calm})
 
 
 # ── what was seen ────────────────────────────────────────────────────────────────────────────────────────────
@@ -213,6 +214,12 @@ def _is_ready_at_once(pod: Object) -> bool:
     return not (has_probe or has_hook or spec.get("initContainers") or spec.get("readinessGates"))
 
 
+def starts_by_timers(pod: Object) -> bool:
+    """Returns whether the timers alone say when a new pod like this one is ready."""
+    has_claim = any("persistentVolumeClaim" in each for each in (pod.get("spec") or {}).get("volumes") or ())
+    return _is_ready_at_once(pod) and not has_claim
+
+
 def _longest_backoff(timing: Timing, restarts: int) -> float:
     """The first restart is immediate. A kubelet may have forgotten earlier ones, so a later one need not wait."""
     if not restarts:
@@ -240,16 +247,14 @@ def _predict_deletion(run: Run, pod: Object) -> dict[str, float]:
     if _owner(pod).get("kind") != "ReplicaSet":  # the others wait until the old pod has ended
         return latest
     latest |= {"recreated": 2 * SLACK, "bound": 2 * SLACK}
-    has_claim = any("persistentVolumeClaim" in each for each in (pod.get("spec") or {}).get("volumes") or ())
-    if _is_ready_at_once(pod) and not has_claim:
+    if starts_by_timers(pod):
         running = 2 * SLACK + starting_seconds(timing_of(run))
         latest |= {"running": running, "endpoint added": running + SLACK}
     return latest
 
 
-def _without_disturbed(run: Run, fault: InjectedFault, latest: Mapping[str, float]) -> dict[str, float]:
-    """Leaves out the steps that were not yet due when another fault was in force, or the timeline changed objects."""
-    others = (other for other in hitting(run) if other is not fault and fault_end(other, run) >= fault.since)
-    changes = (each.time for each in run.moments if each.role == "change" and each.time >= fault.since - SLACK)
-    undisturbed = min((*(other.since for other in others), *changes), default=math.inf) - fault.since
-    return {step: seconds for step, seconds in latest.items() if seconds <= undisturbed}
+def disturbed_from(run: Run, since: float, others: Iterable[InjectedFault]) -> float:
+    """Returns when one of the other faults was first in force after this time, or the timeline changed objects."""
+    faults = (other.since for other in others if fault_end(other, run) >= since)
+    changes = (each.time for each in run.moments if each.role == "change" and each.time >= since - SLACK)
+    return min((*faults, *changes), default=math.inf)

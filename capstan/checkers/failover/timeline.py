@@ -1,17 +1,20 @@
 """Failover of a lost node's pods, step by step from watch events, beside what the timers predict."""
 
 import math
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from capstan.checkers.kubernetes.node_taints import tolerated_seconds
 from cluster.api.meta import condition, deleting, labels_of, name_of, parse_time, uid_of
-from cluster.api.views import pod_node, pod_ready, pod_terminal
+from cluster.api.views import pod_node, pod_ready, pod_terminal, taints, tolerations
 from cluster.config.spec import Timing
 
 Object = Mapping[str, Any]
 
 SLACK = 1.5
+_NOT_READY, _UNREACHABLE = "node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"
 STEPS = (
     "detected",
     "endpoint removed",
@@ -34,10 +37,15 @@ class FailoverStep:
     predicted: tuple[float, float]
     what: str = ""
 
-    def after_election(self, seconds: float) -> FailoverStep:
-        """Returns the step with its latest time counted from a new manager's election, which restarts all timers."""
+    def delayed(self, seconds: float) -> FailoverStep:
         earliest, latest = self.predicted
         return replace(self, predicted=(earliest, latest + seconds))
+
+
+def loss_taint(node: Object) -> str:
+    """Returns the key of the NoExecute taint that the node has for being lost, if any."""
+    keys = (taint["key"] for taint in taints(node) if taint.get("effect") == "NoExecute")
+    return next((key for key in keys if key in (_NOT_READY, _UNREACHABLE)), "")
 
 
 def starting_seconds(timing: Timing) -> float:
@@ -45,19 +53,20 @@ def starting_seconds(timing: Timing) -> float:
     return max(SLACK, timing.simulated_sandbox + timing.simulated_start + timing.pleg_relist)
 
 
-def predict_steps(timing: Timing) -> dict[str, tuple[float, float]]:
+def predict_steps(timing: Timing, toleration: float | None = None) -> dict[str, tuple[float, float]]:
     """The earliest and latest time of each step in seconds since the last renewal, on an otherwise idle machine.
 
     The node lifecycle controller sees the last renewal at most one monitor period late, and notices the silence in its
     first pass after the grace period; eviction waits for tolerationSeconds; the other steps take at most `slack` each,
-    unless the start of a pod alone takes longer."""
+    unless the start of a pod alone takes longer. `delays.py` adds what depends on the rest of the cluster."""
     slack = SLACK
+    toleration = timing.default_toleration if toleration is None else toleration
     detected = timing.node_monitor_grace
     passes = math.ceil(round(detected / timing.node_monitor_period, 6))
     latest_detected = (passes + 1) * timing.node_monitor_period + slack
     starting = starting_seconds(timing)
-    evicted = detected + timing.default_toleration
-    latest_evicted = latest_detected + timing.default_toleration + slack
+    evicted = detected + toleration
+    latest_evicted = latest_detected + toleration + slack
     return {
         "detected": (detected, latest_detected),
         "endpoint removed": (detected, latest_detected + slack),
@@ -70,14 +79,16 @@ def predict_steps(timing: Timing) -> dict[str, tuple[float, float]]:
     }
 
 
-def predict_announced_steps(timing: Timing, noticed: float, evicted: float | None) -> dict[str, tuple[float, float]]:
+def _predict_announced_steps(
+    timing: Timing, toleration: float, noticed: float, evicted: float | None
+) -> dict[str, tuple[float, float]]:
     """Like `predict_steps`, for a node that declares itself not ready at most `noticed` seconds after its fault.
 
     Its kubelet may end the pods at once, so no step has an earliest time. Later steps count from the eviction."""
     silent = predict_steps(timing)
     latest_detected = noticed + 2 * timing.node_status_update + SLACK
     latest_tainted = latest_detected + timing.node_monitor_period + SLACK
-    latest_evicted = latest_tainted + timing.default_toleration + SLACK
+    latest_evicted = latest_tainted + toleration + SLACK
     shift = (latest_evicted if evicted is None else evicted) + SLACK - silent["evicted"][1]
     latest = {name: times[1] + shift for name, times in silent.items()}
     latest |= {"detected": latest_detected, "tainted": latest_tainted, "evicted": latest_evicted}
@@ -100,11 +111,12 @@ class FailoverTimeline:
     _known: dict[str, str] = field(default_factory=dict)
     _addresses: dict[str, str] = field(default_factory=dict)
     """Pod address to uid, of the victims and their replacements."""
-    _replacements: dict[str, str] = field(default_factory=dict)
-    _deleted_early: set[str] = field(default_factory=set)
-    """uids of victims that were deleted before the node's loss was detected, by a rollout for example."""
-    new_node: str = ""
-    """The node to which the first replacement was bound."""
+    _reached: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
+    """The uids of the pods that have made each step."""
+    to_move: dict[str, Object] = field(default_factory=dict)
+    """The victims by uid, without those that were deleted before the loss was detected, by a rollout for example."""
+    new_nodes: set[str] = field(default_factory=set)
+    """The nodes to which the replacements were bound."""
     is_announced: bool = False
     """Whether the node's own word counts as its loss, and a pod that its kubelet has ended as evicted."""
 
@@ -112,9 +124,16 @@ class FailoverTimeline:
         """`pods`: all of the workload before the fault."""
         for pod in pods:
             self._known[uid_of(pod)] = name_of(pod)
-            if pod_node(pod) == self.node:
+            if pod_node(pod) == self.node and not deleting(pod) and not pod_terminal(pod):
+                self.to_move[uid_of(pod)] = pod
                 self.victims[uid_of(pod)] = name_of(pod)
                 self._addresses[pod.get("status", {}).get("podIP", "")] = uid_of(pod)
+
+    @property
+    def toleration(self) -> float:
+        """The seconds for which the first victim to go tolerates the loss. It is infinite if all of them stay."""
+        taint = {"key": _NOT_READY if self.is_announced else _UNREACHABLE, "effect": "NoExecute"}
+        return min((tolerated_seconds([taint], tolerations(pod)) for pod in self.to_move.values()), default=math.inf)
 
     def done(self) -> bool:
         return all(step in self.seen for step in STEPS)
@@ -135,60 +154,58 @@ class FailoverTimeline:
         status = ready.get("status") if ready else None
         if status == "Unknown" or (self.is_announced and status == "False"):
             self._mark("detected", now, f"{self.node} Ready={status}")
-        for taint in node.get("spec", {}).get("taints") or []:
-            if taint.get("effect") == "NoExecute":
-                self._mark("tainted", now, f"{taint['key']}:NoExecute")
+        if key := loss_taint(node):
+            self._mark("tainted", now, f"{key}:NoExecute")
+
+    def _reach(self, step: str, uid: str, now: float, what: str) -> None:
+        """A step of the replacements is made once there is one for each evicted pod."""
+        self._reached[step].add(uid)
+        if len(self._reached[step]) >= len(self._reached["evicted"]):
+            self._mark(step, now, what)
 
     def _pod(self, type: str, pod: Object, now: float) -> None:
         uid = uid_of(pod)
-        if uid in self.victims:
-            if self.is_announced and pod_terminal(pod) and uid not in self._deleted_early:
-                self._mark("evicted", now, f"{name_of(pod)}, by its kubelet")
-            elif (deleting(pod) or type == "DELETED") and uid not in self._deleted_early:
-                if "detected" in self.seen:
-                    self._mark("evicted", now, name_of(pod))
-                else:
-                    self._deleted_early.add(uid)
-            return
+        if uid in self.to_move:
+            if self.is_announced and pod_terminal(pod):
+                self._reach("evicted", uid, now, f"{name_of(pod)}, by its kubelet")
+            elif (deleting(pod) or type == "DELETED") and "detected" in self.seen:
+                self._reach("evicted", uid, now, name_of(pod))
+            elif (deleting(pod) or type == "DELETED") and uid not in self._reached["evicted"]:
+                del self.to_move[uid]
         if uid in self._known:
             return
         if "evicted" not in self.seen:
             self._known[uid] = name_of(pod)  # created by a rollout or by scaling
             return
-        self._replacements[uid] = name_of(pod)
-        self._mark("recreated", now, name_of(pod))
+        self._reach("recreated", uid, now, name_of(pod))
         if pod_node(pod):
-            self.new_node = self.new_node or pod_node(pod)
-            self._mark("bound", now, f"{name_of(pod)} to {pod_node(pod)}")
+            if "running" not in self.seen:
+                self.new_nodes.add(pod_node(pod))
+            self._reach("bound", uid, now, f"{name_of(pod)} to {pod_node(pod)}")
         address = pod.get("status", {}).get("podIP", "")
         if address:
             self._addresses[address] = uid
         if pod_ready(pod):
-            self._mark("running", now, name_of(pod))
+            self._reach("running", uid, now, name_of(pod))
 
     def _slice(self, item: Object, now: float) -> None:
         ready = [a for e in item.get("endpoints") or [] if e.get("conditions", {}).get("ready") for a in e["addresses"]]
         uids = {self._addresses.get(a, "") for a in ready}
-        if not uids & set(self.victims):
+        if not uids & set(self.victims) and any(map(pod_ready, self.to_move.values())):
             self._mark("endpoint removed", now, f"{len(ready)} ready left")
         for address in ready:
-            if self._addresses.get(address, "") in self._replacements:
-                self._mark("endpoint added", now, address)
+            if (uid := self._addresses.get(address, "")) in self._reached["recreated"]:
+                self._reach("endpoint added", uid, now, address)
 
-    def steps(self, renewed: float, timing: Timing) -> list[FailoverStep]:
-        """`renewed`: when the node's Lease was last renewed, on the same clock as the events."""
-        predicted = predict_steps(timing)
-        result = []
-        for name in STEPS:
-            time, what = self.seen.get(name, (None, ""))
-            result.append(FailoverStep(name, None if time is None else time - renewed, predicted[name], what))
-        return result
-
-    def announced_steps(self, since: float, timing: Timing, noticed: float) -> list[FailoverStep]:
-        """Returns the steps, counted from the fault at `since`. `predict_announced_steps` explains `noticed`."""
-        steps = self.steps(since, timing)
-        predicted = predict_announced_steps(timing, noticed, steps[STEPS.index("evicted")].seconds)
-        return [replace(step, predicted=predicted[step.name]) for step in steps]
+    def steps(self, origin: float, timing: Timing, noticed: float = 0.0) -> list[FailoverStep]:
+        """`origin` is the last renewal of the node's Lease, or the fault if the node announces it after `noticed` s."""
+        seconds = {name: time - origin for name, (time, _) in self.seen.items()}
+        predicted = predict_steps(timing, self.toleration)
+        if self.is_announced:
+            predicted = _predict_announced_steps(timing, self.toleration, noticed, seconds.get("evicted"))
+        return [
+            FailoverStep(name, seconds.get(name), predicted[name], self.seen.get(name, (0, ""))[1]) for name in STEPS
+        ]
 
 
 def last_renewal(lease: Object) -> float:

@@ -251,7 +251,7 @@ async def _after_election(
     if elected <= 0:
         return steps
     tour.write_line(f"   A new controller manager took over after {elected:.1f} s, and started its timers again.")
-    return [step.after_election(elected) for step in steps]
+    return [step.delayed(elected) for step in steps]
 
 
 # ── 5 a DaemonSet ────────────────────────────────────────────────────────────────────────────────────────────

@@ -6,12 +6,14 @@ are the observer's. The explainer says which fault has marked a node, and which 
 failover. Only where no reasons are recorded, as in an old run or under Kubernetes' own manager, does their order count.
 """
 
+import math
 from bisect import bisect_left
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields, replace
 from typing import Any
 
-from capstan.checkers.failover.lost_hosts import lost_nodes
+from capstan.checkers.failover.delays import Delays
+from capstan.checkers.failover.lost_hosts import Loss, lost_nodes
 from capstan.checkers.failover.timeline import STEPS, FailoverStep, FailoverTimeline
 from capstan.federation.report import clusters_of
 from capstan.history.run import EVENT_SPOOLING, ObjectEvent, Run
@@ -141,16 +143,23 @@ def _of_node(
         clock = FailoverTimeline(node, labels, service)
         clock.start([pod for pod in objects["Pod"].values() if labels.items() <= labels_of(pod).items()])
         _follow(clock, band, run, timing, links)
+        if clock.toleration == math.inf:  # no pod is to move
+            continue
         detected = clock.seen.get("detected")
         if detected is None and band.until - band.since < timing.node_monitor_grace:
             continue
         if detected is not None and links.blames_other_faults(node, detected[0], band.strike.id):
             continue
         renewed, how = _renewed(node, band, run, messages, detected[0] if detected else band.since)
-        steps = [s for s in clock.steps(renewed, timing) if service or not s.name.startswith(_ENDPOINT)]
+        delays = Delays(run, Loss(node, band.since, band.until, is_replaceable=True))
+        steps = delays.added_to(clock.steps(renewed, timing), renewed)
+        steps = [s for s in steps if service or not s.name.startswith(_ENDPOINT)]
         ends = dict.fromkeys(_REPLACING, run.meta.seconds) if "evicted" in clock.seen else {}
         not_due = [
-            s.name for s in steps if s.seconds is None and renewed + s.predicted[1] > ends.get(s.name, band.until)
+            s.name
+            for s in steps
+            if s.seconds is None
+            and (renewed + s.predicted[1] > ends.get(s.name, band.until) or delays.are_evictions_stopped)
         ]
         victims = tuple(sorted(clock.victims.values()))
         yield NodeFailover(

@@ -56,12 +56,16 @@ def lost_node(ready_again: float) -> Run:
     labels = {"app": "web"}
     ready = {"conditions": [{"type": "Ready", "status": "True"}], "podIP": "10.0.0.2"}
     old, new = pod("web-a", 2, "worker-1", labels=labels), pod("web-b", 6, "worker-2", labels=labels)
+    old["spec"]["tolerations"] = [{"operator": "Exists", "tolerationSeconds": 3}]
     gone = pod("web-a", 5, "worker-1", labels=labels, deletionTimestamp="2026-01-01T00:00:00Z")
-    tainted = node("worker-1", 4, ready=False, spec={"taints": [{"key": "unreachable", "effect": "NoExecute"}]})
+    tainted = node(
+        "worker-1", 4, ready=False, spec={"taints": [{"key": "node.kubernetes.io/unreachable", "effect": "NoExecute"}]}
+    )
     web = obj("Deployment", "web", 1, spec={"selector": {"matchLabels": labels}})
     lease = obj("Lease", "worker-1", 3, meta={"namespace": "kube-node-lease"})
     events = [
         seen(0, "ADDED", node("worker-1", 1)),
+        seen(0, "ADDED", node("worker-2", 1)),
         seen(0, "ADDED", web),
         seen(1, "ADDED", old),
         seen(4.5, "ADDED", lease),
@@ -140,7 +144,7 @@ def test_no_eviction_is_demanded_while_other_faults_stop_the_api(action: str, aw
     lost = lost_node(9.0)
     strikes = (strike(action, 5, 30, "worker-1"), *(strike("kill", 5, 30, member) for member in away))
     meta = replace(lost.meta, seconds=40, timing={"node_monitor_grace": 2.0, "default_toleration": 3.0})
-    never_evicted = replace(lost, events=lost.events[:4], strikes=strikes, meta=meta)
+    never_evicted = replace(lost, events=lost.events[:5], strikes=strikes, meta=meta)
     assert run_check("failover", never_evicted, workload="web").outcome == expected
 
 

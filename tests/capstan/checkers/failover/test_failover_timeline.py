@@ -51,6 +51,16 @@ def test_a_new_pod_after_an_eviction_is_the_replacement() -> None:
     }
 
 
+def test_each_evicted_pod_needs_its_replacement() -> None:
+    clock = started("a", "b")
+    lose(clock, 4.0)
+    for uid in "ab":
+        clock.feed("Pod", "DELETED", pod(uid, "worker-1"), 9.0)
+    clock.feed("Pod", "ADDED", pod("c", "worker-2"), 9.1)
+    clock.feed("Pod", "ADDED", pod("d"), 9.2)
+    assert (seen(clock)["recreated"], seen(clock)["bound"]) == (9.2, None)
+
+
 def test_new_pods_of_a_rollout_are_no_replacements() -> None:
     clock = started("old")
     clock.feed("Pod", "ADDED", pod("rolled", "worker-2"), 1.0)
