@@ -105,6 +105,7 @@ nav:
           - reference/data.md
           - reference/sweeps.md
           - reference/why.md
+          - reference/verdicts.md
           - reference/checkers.md
           - reference/data-checks.md
           - reference/controls.md

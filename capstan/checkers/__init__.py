@@ -10,6 +10,6 @@
     kubernetes/        what controllers, kubelets and proxies promise
     failover/          failover and elections
     raft, inspection   Raft's safety, from journals and from inside a simulated store
-    validity/          the reasons for an unknown verdict, and the lines "Not tested"
+    validity/          the gaps that make a verdict unknown, and the details of its setting
     work/              whether the faults gave a mechanism anything to do
 """

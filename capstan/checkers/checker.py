@@ -6,7 +6,7 @@ from typing import Any, Literal, NamedTuple
 
 from capstan.checkers.options import Option, Options
 from capstan.checkers.validity.controlled import ControlResult
-from capstan.checkers.validity.gaps import Gap
+from capstan.checkers.validity.gaps import Detail, Gap, GapKey
 from capstan.history.record import Operation
 from capstan.history.run import Run, TimelineEvent
 from cluster.base.wording import and_more
@@ -16,32 +16,19 @@ CheckOutcome = Literal["ok", "violated", "unknown"]
 About = Literal["store", "cluster", "application", "added"]
 """The kind of subject that a check judges: Capstan's store, the rest of the cluster, an application in its pods, or the
 hosts that the user has added."""
-_OfCheck = Literal["start", "end", "fault", "history", "real", "client", "data", "reach", "touch", "strength", "risk"]
-Ground = Literal[_OfCheck, "work", "control", ""]
-"""What a check, or only the verdict, rests on besides the run's data. `validity/grounds.py` explains each."""
 Stake = Literal["writes", "operations"]
 """What a fault must have put at risk for a check of data: acknowledged writes that are to be kept, or the order of
 the operations during and after it."""
-Succession = Literal["lost node", "eviction", "takeover", "election"]
-"""What follows a loss: a node is marked as lost, or a successor gets the place of a pod, of the holder of a Lease, or
-of the store's leader."""
+Succession = Literal["eviction", "takeover", "election"]
+"""What follows a loss: a successor gets the place of a pod, of the holder of a Lease, or of the store's leader."""
 STORE, CLUSTER = "Capstan's store", "the cluster"
 COULD_NOT_START = "could not start"
 
 
-class Missing(NamedTuple):
-    """A ground that a run lacks, with a sentence that says why. `stand_in` is the image that is to blame, if any."""
-
-    ground: Ground
-    why: str
-    stand_in: str = ""
-
-
 class Chances(NamedTuple):
-    """The number of operations by which a check could have failed. Without any, it lacks a ground or has a gap."""
+    """The number of operations by which a check could have failed. Without any, it has a gap."""
 
     number: int
-    missing: Missing | None = None
     gap: Gap | None = None
 
 
@@ -57,7 +44,7 @@ class Finding:
     0.021}). `revision`: the newest of the store in what the check has read; 0 if that has none.
 
     `subject` says in a few words what it has judged, such as "application web", and `about` which kind of subject that
-    is. Both are empty for a history that stands alone. `missing` is the ground without which it is unknown, and
+    is. Both are empty for a history that stands alone. `missing` is the key of the gap that makes it unknown, and
     `stand_in` the image for which something else ran, if that is the reason.
 
     `hosts` are the hosts and machines that a violation concerns, and `add_causes` adds the faults on them to its proof.
@@ -74,7 +61,7 @@ class Finding:
     revision: int = 0
     subject: str = ""
     about: About | Literal[""] = ""
-    missing: Ground = ""
+    missing: GapKey | Literal[""] = ""
     stand_in: str = ""
     hosts: Sequence[str] = field(default=(), compare=False)
     explained: Sequence[tuple[str, str]] = field(default=(), compare=False)
@@ -82,8 +69,10 @@ class Finding:
     """The name of an own check, by which a hunt tells its violations from those of another."""
     judged: Sequence[Operation] | None = field(default=None, compare=False, repr=False)
     """The writes whose fate it knows, if these are not all that it has read. Only they count as at risk."""
-    gaps: Sequence[Gap] = field(default=(), compare=False)
-    """What its outcome seems to cover, and does not. The verdict keeps them."""
+    facts: Mapping[str, str] = field(default_factory=dict, compare=False)
+    """The facts of its gap. The verdict keeps them."""
+    details: Sequence[Detail] = field(default=(), compare=False)
+    """Clauses on the setting in which it was ok. The verdict keeps them."""
     predictions: Mapping[str, tuple[float, float]] = field(default_factory=dict, compare=False)
     """The least and the greatest value that is predicted for some of the `figures`. A run's folder does not keep it."""
     chances: int | None = None
@@ -94,8 +83,9 @@ class Finding:
     """The units that an own check has stated for some of its `figures`."""
 
     @property
-    def untested(self) -> Sequence[str]:
-        return tuple(map(str, self.gaps))
+    def gap(self) -> Gap:
+        """Why it is unknown, if it is."""
+        return Gap(self.missing or "undecided", self.summary, {"check": self.check, **self.facts})
 
     @property
     def sentence(self) -> str:
@@ -278,11 +268,11 @@ class Verdict:
     about: About | Literal[""] = ""
     """What the verdict is about, as in a `Finding`: the subject of the check that decided it, or else the application
     if one was judged."""
-    missing: Ground = ""
+    missing: GapKey | Literal[""] = ""
     stand_in: str = ""
-    """The ground without which it is unknown, and the image that is to blame, as in a `Finding`."""
-    untested: tuple[str, ...] = ()
-    """A clause for each thing that the run seems to test and did not, such as "there was no fault"."""
+    """The key of the gap that makes it unknown, and the image that is to blame, as in a `Finding`."""
+    details: tuple[Detail, ...] = ()
+    """Clauses on the setting, such as "no pod of the application was touched". The most important is first."""
     failed_event: TimelineEvent | None = field(default=None, compare=False)
     """The event of the timeline that has made it violated, if no check has. A run's folder does not keep it."""
     losses: tuple[tuple[str, VolumeLoss], ...] = ()
@@ -290,7 +280,7 @@ class Verdict:
     risk: Risk | None = None
     """What was at risk, if it holds and a fault has struck what its clients asked."""
     gaps: tuple[Gap, ...] = ()
-    """What `untested` says in words and which applications were spared, as values. The most important is first."""
+    """Why it is unknown, if it is. The gap that has decided is first."""
     controls: tuple[ControlResult, ...] = ()
     """What the control runs have shown, if there were any. If one that the scenario names has failed no check,
     "control" is `missing`."""
@@ -363,7 +353,7 @@ class Needs:
     daemonsets: Literal["", "always", "if alone"] = ""
     """A fault must have touched a node of a DaemonSet: in any run, or if no other controller has pods of the user."""
     after: Succession | None = None
-    """The check guards what follows this event, and has a gap if the faults did not get so far (`successors.py`)."""
+    """The check guards what follows this event, and is unknown if the faults did not get so far (`successors.py`)."""
 
     @property
     def of_all_types(self) -> bool:

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 
 from capstan.checkers.checker import Check, Finding, Needs, nothing_to_check
 from capstan.checkers.options import Option, Options
-from capstan.checkers.validity.gaps import Gap, gap
+from capstan.checkers.validity.gaps import Detail
 from capstan.history.crash_states import (
     CHECK,
     NO_ANSWER,
@@ -67,16 +67,22 @@ def _judge(run: Run, options: Options) -> Finding:
             tried = f" after {counted(sweep.tried, 'state')}" if sweep.tried else ""
             text = f"the states of pod {sweep.pod} cannot be judged{tried}: {why}"
             return Finding(CHECK, "unknown", text, states, figures=figures, missing="data")
-    gaps = tuple(each for sweep in sweeps for each in _gaps(sweep))
+    details = tuple(each for sweep in sweeps for each in _details(sweep))
     # The sweep has its own rule of what was at risk, since no fault has struck the run itself.
-    return Finding(CHECK, "ok", "; ".join(map(_success, sweeps)), states, figures=figures, judged=(), gaps=gaps)
+    return Finding(CHECK, "ok", "; ".join(map(_success, sweeps)), states, figures=figures, judged=(), details=details)
 
 
-def _gaps(sweep: Sweep) -> Iterator[Gap]:
+def _details(sweep: Sweep) -> Iterator[Detail]:
     if only_read := sweep.without_write if sweep.written else sweep.workloads:
-        yield gap("states-only-read", workloads=", ".join(only_read))
-    elif sweep.may_lose and sweep.sees_losses:  # checks that see no loss at all have a gap of their own
-        yield gap("next-write-may-be-lost", workloads=", ".join(sweep.may_lose))
+        yield Detail(
+            "states-only-read",
+            f"the workload {', '.join(only_read)} made no write after a recovery, so its crash states were only read",
+        )
+    elif sweep.may_lose and sweep.sees_losses:  # checks that see no loss at all have a detail of their own
+        yield Detail(
+            "next-write-may-be-lost",
+            f"the checks of {', '.join(sweep.may_lose)} allow losses, even of the write after a recovery",
+        )
 
 
 def _violation(sweeps: list[Sweep], states: int, figures: Mapping[str, float]) -> Finding:

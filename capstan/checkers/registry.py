@@ -8,11 +8,11 @@ from typing import Any, Literal, Protocol
 from capstan.checkers import clusters, crash_states, crashes, inspection, message_counts, own_check, raft, state_rules
 from capstan.checkers.checker import (
     COULD_NOT_START,
+    STORE,
     Check,
     CheckOutcome,
     CheckResult,
     Finding,
-    Missing,
     Risk,
     Verdict,
     nothing_to_check,
@@ -33,6 +33,7 @@ from capstan.checkers.crash_points import last_crash_point
 from capstan.checkers.datatypes import check as datatypes_check
 from capstan.checkers.failover import check as failover
 from capstan.checkers.failover import election_counts
+from capstan.checkers.fault_windows import hitting
 from capstan.checkers.kubernetes import (
     api_watches,
     autoscaling,
@@ -60,12 +61,11 @@ from capstan.checkers.linearizability import check as linearizability_check
 from capstan.checkers.options import Clock, Options, Timed, resolve
 from capstan.checkers.transactions import check as transactions_check
 from capstan.checkers.transactions import rw_register
-from capstan.checkers.validity import fairness, partial_cuts, run_validity
+from capstan.checkers.validity import details, fairness, run_validity
 from capstan.checkers.validity.client_places import places_of
-from capstan.checkers.validity.gaps import UNTOUCHED, Gap, gap, ranked
+from capstan.checkers.validity.gaps import Detail, Gap
 from capstan.checkers.validity.grounds import OF_PODS, Grounds
 from capstan.checkers.validity.subjects import Scope, Subject, scope_of
-from capstan.checkers.validity.unjudged_data import unjudged_data
 from capstan.federation.checkers import cluster_failover, convergence, hub_loss, once, replicas
 from capstan.history.host_states import INVARIANT, is_unfinished
 from capstan.history.run import EVENT_SPOOLING, Run, TimelineEvent
@@ -228,36 +228,33 @@ def _verdict(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
     if not verdict.about:
         subject = _subject_of_all(grounds, results)
         verdict = replace(verdict, subject=subject.name, about=subject.about)
-    verdict = replace(verdict, gaps=() if verdict.could_not_start else ranked(_gaps(grounds, results)))
-    untested = tuple(str(each) for each in verdict.gaps if each.key not in UNTOUCHED)
+    if verdict.outcome == "unknown":
+        said = {each.why for each in verdict.gaps}
+        others = (r.finding.gap for r in results if not r.as_expected and r.finding.summary not in said)
+        verdict = replace(verdict, gaps=(*verdict.gaps, *others))
+    if not verdict.could_not_start:
+        verdict = replace(verdict, details=tuple(dict.fromkeys(_details(grounds, results))))
     losses = tuple((f.name, v) for f in run.strikes for v in f.losses or () if v.bytes or v.names or v.spared)
     spared = verdict.outcome == "holds" and run.meta.asks_pods and grounds.cuts.only_of_control_plane
     verdict = replace(verdict, places=places_of(run, only_control_plane=spared), profile=run.meta.other_profile)
     risk = _risk(grounds, results) if verdict.outcome == "holds" else None
-    return replace(verdict, runtime=runtime, caveats=grounds.caveats, untested=untested, losses=losses, risk=risk)
+    return replace(verdict, runtime=runtime, caveats=grounds.caveats, losses=losses, risk=risk)
 
 
-def _gaps(grounds: Grounds, results: Sequence[CheckResult]) -> Iterator[Gap]:
+def _details(grounds: Grounds, results: Sequence[CheckResult]) -> Iterator[Detail]:
+    run = grounds.run
+    yield from (clause for result in results for clause in result.finding.details)
     applications = list(dict.fromkeys(each.application for each in grounds.judged if each.application))
-    store = _subjects_of(results) - {"application"} == {"store"}
-    yield from fairness.gaps(grounds.run, grounds.subjects, applications, store=store)
-    yield from grounds.unrisked
-    yield from grounds.mechanisms.gaps()
-    checks = [check_named(r.finding.check) for r in results]
-    yield from unjudged_data(grounds.run, applications, checks)
-    if all(result.finding.outcome == "ok" for result in results):
-        yield from _gaps_of_purpose(grounds.run, checks)
-    if failing := grounds.with_uncounted_failures([name for each in applications for name in each.workloads]):
-        yield gap("failures-uncounted", workloads=", ".join(failing))
-    for result in results:
-        yield from result.finding.gaps
-
-
-def _gaps_of_purpose(run: Run, checks: Sequence[Check]) -> Iterator[Gap]:
-    """Yields the gaps where the faults, the workloads and the checks do not fit each other."""
-    yield from partial_cuts.gaps(run, checks)
-    if checks and all(check.judges_hits for check in checks):
-        yield from fairness.unjudged_store_clients(run)
+    yield from details.of_applications(run, applications)
+    is_calm = not hitting(run) and not any(each.role == "change" for each in run.moments)
+    if "store" in _subjects_of(results) and not is_calm and not fairness.touching_store(run, hitting(run)):
+        yield Detail("store-untouched", f"no fault touched {STORE}")
+    yield from details.of_answers(run, grounds.subjects.asking_pods, applications)
+    if failing := grounds.with_uncounted_failures:
+        yield Detail("failures-uncounted", f"no check counts the failed requests of {', '.join(failing)}")
+    yield from details.of_data(run, [check_named(r.finding.check) for r in results])
+    yield from grounds.mechanisms.details()
+    yield from details.of_timeline(run)
 
 
 def _risk(grounds: Grounds, results: Sequence[CheckResult]) -> Risk | None:
@@ -317,7 +314,7 @@ def _add_up(grounds: Grounds, results: tuple[CheckResult, ...]) -> Verdict:
         verdict = _decided_by(undecided, "unknown", results)
         lacking = next((missing for _, missing in grounds.conditions if missing), None)
         if lacking and not verdict.missing and "moments" in check_named(undecided[0].finding.check).looks_at:
-            return replace(verdict, missing=lacking.ground, stand_in=lacking.stand_in)
+            return replace(verdict, missing=lacking.key, stand_in=lacking.facts.get("image", ""), gaps=(lacking,))
         return verdict
     if missing := _missing_at_last(grounds, results):
         return _unknown(missing, results)
@@ -353,37 +350,43 @@ def _after_crash(grounds: Grounds, pods: Scope, reason: str) -> str:
     return f"{crashes.describe(grounds.run, first)}; {reason}" if first else reason
 
 
-def _missing_of_run(grounds: Grounds, results: Sequence[CheckResult]) -> Missing | None:
-    """Returns a ground whose lack says more than the checks that it has made unknown."""
+def _missing_of_run(grounds: Grounds, results: Sequence[CheckResult]) -> Gap | None:
+    """Returns a gap that says more than the checks that it has made unknown."""
     run = grounds.run
     if grounds.false_start:
-        return Missing("start", f"{COULD_NOT_START}: {grounds.false_start}")
-    unanswered = (Missing("start", r.finding.summary) for r in results if r.finding.missing == "start")
+        return Gap("start", f"{COULD_NOT_START}: {grounds.false_start}")
+    unanswered = (Gap("start", r.finding.summary) for r in results if r.finding.missing == "start")
     if missing := next(unanswered, grounds.unjudged_clients):
         return missing
     is_unchecked = not any(check_named(r.finding.check).judges_hits for r in results)
     return grounds.missed_entry if run.meta.complete and is_unchecked else None
 
 
-def _missing_at_last(grounds: Grounds, results: Sequence[CheckResult]) -> Missing | None:
+def _missing_at_last(grounds: Grounds, results: Sequence[CheckResult]) -> Gap | None:
     """Returns why a run does not hold although each check has had its expected outcome."""
     run = grounds.run
     if is_unfinished(run):
-        return Missing("end", f"the run did not finish: {run.meta.problem or 'it was interrupted'}")
+        return Gap("end", f"the run did not finish: {run.meta.problem or 'it was interrupted'}")
     for moment, missing in grounds.conditions:
         if moment.outcome == "unknown":
-            return (missing or Missing("", ""))._replace(why=f"{moment.place or 'timeline'}: {moment.text}")
+            return replace(missing or Gap("undecided", ""), why=f"{moment.place or 'timeline'}: {moment.text}")
     if not results:
-        return Missing("data", "nothing was checked")
-    if all(each.expected == "ok" for each in results) and (missing := fairness.unused_load(run, grounds.subjects)):
-        return missing
+        return Gap("data", "nothing was checked; name a check under `checks`")
+    if run.meta.unapplied:
+        settings = ", ".join(run.meta.unapplied)
+        why = f"the running cluster was not started with `{settings}`; run the scenario in a new cluster"
+        return Gap("settings-unapplied", why, {"settings": settings})
+    weak = fairness.unused_load(run, grounds.subjects) or fairness.healed_at_once(run)
+    if weak and all(each.expected == "ok" for each in results):
+        return weak
     if _subjects_of(results) == {"store"} and (missing := fairness.unfair_to_store(run, grounds.subjects)):
         return missing
     return grounds.mechanisms.missing()
 
 
-def _unknown(missing: Missing, results: tuple[CheckResult, ...]) -> Verdict:
-    return Verdict("unknown", missing.why, results, missing=missing.ground, stand_in=missing.stand_in)
+def _unknown(missing: Gap, results: tuple[CheckResult, ...]) -> Verdict:
+    image = missing.facts.get("image", "")
+    return Verdict("unknown", missing.why, results, missing=missing.key, stand_in=image, gaps=(missing,))
 
 
 def _decided_by(
@@ -391,6 +394,7 @@ def _decided_by(
 ) -> Verdict:
     first = deciding[0].finding
     verdict = Verdict(outcome, _failure_reason(deciding), results, missing=first.missing, stand_in=first.stand_in)
+    verdict = replace(verdict, gaps=(first.gap,) if outcome == "unknown" else ())
     if check_named(first.check).of_experiment:
         return verdict
     return replace(verdict, subject=first.subject, about=first.about)

@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from capstan.checkers.checker import COULD_NOT_START, Finding, Verdict
 from capstan.checkers.validity.controlled import ControlResult, ControlRun
+from capstan.checkers.validity.gaps import Gap
 from capstan.controls import choice
 from capstan.controls.claims import Claim, claims
 from capstan.controls.control import Control
@@ -58,7 +59,9 @@ def controlled(scenario: Scenario, run: Run, green: Verdict, play: Play) -> Verd
 
 
 def _unknown(verdict: Verdict, reason: str) -> Verdict:
-    return replace(verdict, outcome="unknown", reason=reason, missing="control", risk=None)
+    return replace(
+        verdict, outcome="unknown", reason=reason, missing="control", risk=None, gaps=(Gap("control", reason),)
+    )
 
 
 class ControlJudge:

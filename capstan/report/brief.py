@@ -6,33 +6,28 @@ from pathlib import Path
 from capstan.checkers.checker import Places, Risk, Verdict
 from capstan.checkers.failover.elections import spared_leader
 from capstan.checkers.fault_windows import fault_end, hitting
-from capstan.checkers.validity.gaps import UNTOUCHED
+from capstan.checkers.numbers import percent
 from capstan.checkers.validity.late_changes import late_change
 from capstan.history.own_hosts import ended_tasks
 from capstan.history.run import InjectedFault, Run
-from capstan.report.measured import measured
+from capstan.report.measured import measured, share_under_faults
 from capstan.report.stresses import shortfalls
-from capstan.report.verdict import painted, power_cuts, profile_tag, tag, untouched
+from capstan.report.verdict import painted, power_cuts, profile_tag, setting, tag
 from cluster.base.printable import printable
 from cluster.base.wording import counted
 
 _MOST_WORDS = 80
 _LONGEST_FAULT = 160
 _LINES = """{title} {profile}
-{faults} {untouched} {pods} {late} {leader} {stress} {checks} {finding}
+{faults} {pods} {late} {leader} {stress} {checks} {finding}
+{counted}
 {measured} {stale} {syncs}
-{places}
+{setting} {places}
 {tasks}
-{unreal}
-{first_gap}
-{second_gap}
-{more}"""
+{unreal}"""
 
 
 def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> str:
-    doubts = (gap for gap in verdict.gaps if gap.key not in UNTOUCHED)
-    gaps = [[f"Not tested: {gap}.", f"`--details` explains the gap {gap.key}."] for gap in doubts]
-    first_gap, second_gap, *_ = *gaps, [""], [""]
     title, subject = run.meta.title or run.meta.scenario, tag(verdict.subject)
     last = printable(where_to_read(report))
     parts = {
@@ -40,11 +35,9 @@ def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> 
         "report": [last],
         "profile": [profile_tag(run.meta.other_profile)],
         "tasks": _ended_tasks(run),
-        "more": [f"`--details` shows {counted(len(gaps) - 2, 'more gap')}." if len(gaps) > 2 else ""],
-        "first_gap": first_gap,
-        "second_gap": second_gap,
-        "untouched": [untouched(verdict), "Some application was not touched." if untouched(verdict) else ""],
+        "setting": _setting(verdict),
         "checks": _checks(verdict),
+        "counted": _counted(run, verdict),
         "late": late_change(run),
         "leader": [spared_leader(run) if verdict.about == "store" else "", ""],
         "places": _places(verdict.places),
@@ -58,8 +51,8 @@ def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> 
         "pods": [_pods(run, verdict.risk) if verdict.risk else "", ""],
         "finding": [_finding(verdict), ""],
     }
-    # A doubt is weighed by the fault and the figures, so these get their room first.
-    if gaps or parts["late"][0] or parts["leader"][0]:
+    # A remark is weighed by the fault and the figures, so these get their room first.
+    if verdict.details or parts["late"][0] or parts["leader"][0]:
         order = [name for name in parts if name != "places"]
         order.insert(order.index("measured") + 1, "places")
         parts = {name: parts[name] for name in order}
@@ -102,6 +95,13 @@ def _named(fault: InjectedFault) -> str:
     return f"`{fault.action}` on {fault.targets[0]} and {len(fault.targets) - 1} more"
 
 
+def _setting(verdict: Verdict) -> list[str]:
+    sentences, more = setting(verdict), "`--details` says more about the setting."
+    if not sentences:
+        return [""]
+    return [" ".join(sentences[:2] + [more] * (len(sentences) > 2)), f"{sentences[0]} {more}", more]
+
+
 def _places(places: Places | None) -> list[str]:
     """A scenario that has placed all its clients itself needs no reminder of where they were."""
     if places is None or not (places.rules or places.remarks):
@@ -138,6 +138,17 @@ def _checks(verdict: Verdict) -> list[str]:
         return [f"{passed}."]
     named = " and ".join(dict.fromkeys(f"`{finding.check}` was {finding.outcome}" for finding in others))
     return [f"{passed}. As expected, {named}.", f"{passed}. As expected, {len(others)} did not."]
+
+
+def _counted(run: Run, verdict: Verdict) -> list[str]:
+    """Quotes a check of availability that has counted other requests than the line of the faults does."""
+    passed = (each.finding for each in verdict.results if each.finding.outcome == "ok")
+    found = [each for each in passed if each.check == "availability"]
+    shown = share_under_faults(run) if found else None
+    if (other := next((each for each in found if each.figures.get("answered") != shown), None)) is None:
+        return [""]
+    short = f"{percent(other.figures['answered'])} of the {counted(other.looked_at, 'request')} that it counts"
+    return [f"`availability`: {other.summary}.", f"`availability` saw answers to {short}."]
 
 
 def _finding(verdict: Verdict) -> str:

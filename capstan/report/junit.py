@@ -70,7 +70,7 @@ def _properties(run: Run, verdict: Verdict) -> dict[str, str]:
         "reason": verdict.reason,
         "complete": "true" if meta.complete else "false",
     }
-    optional = {"runtime": verdict.runtime, "subject": verdict.subject, "untested": "; ".join(verdict.untested)}
+    optional = {"runtime": verdict.runtime, "subject": verdict.subject}
     optional["atRisk"] = exposure(verdict)
     optional["podNetwork"] = "" if meta.pod_network == LOOPBACK else meta.pod_network
     found |= {name: value for name, value in optional.items() if value}
@@ -113,7 +113,7 @@ def _whole(suite: ElementTree.Element, run: Run, verdict: Verdict) -> ElementTre
         tag = "failure" if verdict.outcome == "violated" else "error"
         wrong = ElementTree.SubElement(case, tag, type=outcome_word(verdict), message=_clean(headline))
         wrong.text = _clean("\n".join([*(moments or [verdict.reason]), *explanation]))
-    elif explanation or verdict.untested:
+    elif explanation:
         ElementTree.SubElement(case, "system-out").text = _clean("\n".join([headline, *explanation]))
     return case
 

@@ -47,6 +47,12 @@ def measured(run: Run) -> list[str]:
     return [both + slow, both, waited, f"{longest}."]
 
 
+def share_under_faults(run: Run) -> float | None:
+    """Returns the share of answers that `measured` states."""
+    everything = list(requests_of(run.operations, interrupted(run)))
+    return share_answered(_under_faults(run, everything)[1]) if everything else None
+
+
 def share_answered(requests: Sequence[Request]) -> float:
     return _answered(requests) / len(requests)
 
@@ -94,13 +100,13 @@ def _worst_part(requests: Sequence[Request]) -> str:
 
 
 def _last_await(run: Run) -> str:
-    """A healing at the very moment of an `await` is left out, because it follows the `await` and did not cause it."""
+    """A healing or a fault at the very moment of an `await` is left out, because it follows the `await`."""
     healings = [(fault.until, "healing") for fault in lasting(run) if fault.until is not None]
     for event in reversed(run.moments):
         if event.role != "await" or event.never_false or event.condition is None or event.condition.never:
             continue
         earlier = [each for each in healings if each[0] < event.time]
-        earlier += [each for each in _beginnings(run) if each[0] <= event.time]
+        earlier += [each for each in _beginnings(run) if each[0] < event.time]
         if earlier:
             since, cause = max(reversed(earlier), key=lambda each: each[0])
             return f"`{event.condition.text}` held {duration(event.time - since)} after the preceding {cause}."

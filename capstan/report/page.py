@@ -14,6 +14,7 @@ from typing import Any
 from capstan.checkers.checker import Verdict
 from capstan.checkers.clients.requests import EXPIRED, interrupted, requests_of
 from capstan.checkers.registry import grounds_of
+from capstan.checkers.validity.gaps import Gap
 from capstan.federation import report as federation_parts
 from capstan.history.host_states import broken_rules, is_unfinished
 from capstan.history.own_hosts import added_hosts_in, ended_tasks, has_only_added_hosts
@@ -169,7 +170,6 @@ def _verdict_and_facts(run: Run, verdict: Verdict) -> dict[str, Any]:
         "outcome": verdict.outcome,
         "reason": reason(verdict),
         "subject": verdict.subject,
-        "untested": verdict.untested,
         "ended_tasks": ended_tasks(run),
         "at_risk": exposure(verdict),
         "places": verdict.places.sentences if verdict.places else (),
@@ -235,7 +235,8 @@ def downgrade_incomplete(run: Run, verdict: Verdict) -> Verdict:
     if not is_unfinished(run) or verdict.outcome != "holds":
         return verdict
     why = run.meta.problem or "it was interrupted, or is still running"
-    return replace(verdict, outcome="unknown", reason=f"the run did not finish: {why}")
+    gap = Gap("end", f"the run did not finish: {why}")
+    return replace(verdict, outcome="unknown", reason=gap.why, gaps=(gap,))
 
 
 def scenario_description(run: Run) -> str:

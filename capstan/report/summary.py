@@ -15,7 +15,6 @@ from capstan.checkers.clients.requests import (
 from capstan.checkers.failover.elections import spared_leader
 from capstan.checkers.numbers import percent
 from capstan.checkers.registry import grounds_of
-from capstan.checkers.validity.gaps import UNTOUCHED
 from capstan.checkers.validity.late_changes import late_change
 from capstan.federation import report as federation
 from capstan.history.host_states import EVENTUALLY, INVARIANT, is_unfinished
@@ -119,8 +118,9 @@ def _failed_conditions(run: Run, verdict: Verdict) -> list[str]:
 
 
 def _limits(verdict: Verdict) -> list[str]:
-    """Returns what the run has not tested, and what its faults have spared or put at risk."""
-    lines = [f"not tested: {gap} [{gap.key}]" for gap in verdict.gaps if gap.key not in UNTOUCHED]
+    """Returns where the remedies of its gaps are explained, its setting, and what its faults have put at risk."""
+    keys = ", ".join(dict.fromkeys(each.key for each in verdict.gaps)) if verdict.outcome == "unknown" else ""
+    lines = [f"gaps: {keys} (docs/reference/verdicts.md)"] if keys else []
     exposed = exposure(verdict)
     return [*lines, exposed] if exposed else lines
 

@@ -12,13 +12,12 @@ from capstan.checkers.checker import (
     About,
     CheckResult,
     Finding,
-    Ground,
     Places,
     Risk,
     Verdict,
 )
 from capstan.checkers.validity.controlled import ControlOutcome, ControlResult, ControlRun
-from capstan.checkers.validity.gaps import UNTOUCHED, WORDS, gap
+from capstan.checkers.validity.gaps import Detail, Gap
 from cluster.base.errors import UsageError
 from cluster.base.files.formats import refuse_quoted, remedy_for
 from cluster.base.program import command_line
@@ -33,7 +32,7 @@ _COLOURS = {"holds": "32", "ok": "32", "violated": "31", "unknown": "33"}
 _FINDING = ("check", "said", "summary", "looked_at", "because", "evidence", "figures", "revision", "chances")
 _SUBJECT = ("subject", "about", "missing", "stand_in")
 _JUDGED = (*_FINDING, *_SUBJECT, "expected", "reason", "as_expected")
-_OPTIONAL = ("runtime", "caveats", "untested", "gaps", "losses", "controls", "unused", "risk", "places")
+_OPTIONAL = ("runtime", "caveats", "details", "untested", "gaps", "losses", "controls", "unused", "risk", "places")
 _VERDICT = ("format", "outcome", "profile", "status", "reason", "checks", "run", *_OPTIONAL, *_SUBJECT)
 _WITHOUT_CONTAINERS = (
     "pods were plain processes, without real images or files of their own (docs/reference/containers.md)"
@@ -43,12 +42,16 @@ _WITHOUT_CONTAINERS = (
 def to_data(verdict: Verdict) -> dict[str, Any]:
     """Returns {"format": 1, "outcome", "status" (0, 1, 2), "reason", "checks": [one object for each check]}, and
     "runtime" if real pods ran, and "caveats" if something stood in for the real thing. The verdict and each check have
-    their "subject", "about", "missing" and "stand_in", and the verdict has "untested", "gaps", "losses", "risk" and
+    their "subject", "about", "missing" and "stand_in", and the verdict has "details", "gaps", "losses", "risk" and
     "places", unless these are empty. It has "profile" unless that was `kubernetes`.
 
     Tuples become lists, infinite numbers and NaN become null, and values without a JSON type become text."""
     optional: dict[str, Any]
-    optional = {"runtime": verdict.runtime, "caveats": list(verdict.caveats), "untested": list(verdict.untested)}
+    optional = {
+        "runtime": verdict.runtime,
+        "caveats": list(verdict.caveats),
+        "details": [each._asdict() for each in verdict.details],
+    }
     optional["controls"] = [plain(asdict(result)) for result in verdict.controls]
     optional["unused"] = list(verdict.unused)
     optional["losses"] = [plain({"fault": fault, **asdict(loss)}) for fault, loss in verdict.losses]
@@ -100,24 +103,21 @@ def profile_tag(profile: str) -> str:
 
 
 def limits(verdict: Verdict) -> str:
-    """Returns the end of a verdict's first line: its subject, its profile, and what the run has not tested."""
-    untested = f"; not tested: {'; '.join(verdict.untested)}" if verdict.untested else ""
-    return tag(verdict.subject) + profile_tag(verdict.profile) + untested
+    """Returns the end of a verdict's first line: its subject and its profile."""
+    return tag(verdict.subject) + profile_tag(verdict.profile)
 
 
 def painted(outcome: str, text: str, colour: bool) -> str:
     return f"\x1b[1;{_COLOURS[outcome]}m{text}\x1b[0m" if colour else text
 
 
-def untouched(verdict: Verdict) -> str:
-    """Returns a sentence for each application whose pods the faults have spared."""
-    spared = (str(each) for each in verdict.gaps if each.key in UNTOUCHED)
-    return " ".join(f"{capitalized(text)}." for text in spared)
+def setting(verdict: Verdict) -> list[str]:
+    return [f"{capitalized(each.text)}." for each in verdict.details]
 
 
 def exposure(verdict: Verdict) -> str:
-    """Returns the sentences on what the faults have spared, and on what they could have harmed."""
-    return f"{untouched(verdict)} {at_risk(verdict.risk)}".strip()
+    """Returns the sentences on the setting, and on what the faults could have harmed."""
+    return " ".join([*setting(verdict), at_risk(verdict.risk)]).strip()
 
 
 def at_risk(risk: Risk | None) -> str:
@@ -209,15 +209,17 @@ def from_data(data: Any, place: str = "verdict.json") -> Verdict:
             remedy=f"evaluate the run again: {command_line('check', Path(place).parent)}",
         )
     reason, runtime = (str(fields.get(name, "")) for name in ("reason", "runtime"))
-    caveats, untested = _texts(fields.get("caveats")), _texts(fields.get("untested"))
+    caveats = _texts(fields.get("caveats"))
+    details = _rows(fields, "details", lambda row: Detail(str(row["key"]), str(row["text"])), place)
+    # In earlier releases a verdict could hold although something was not tested.
+    details += tuple(Detail("untested", f"not tested: {each}") for each in _texts(fields.get("untested")))
     subject = _read_subject(fields, place)
     if not subject and outcome == "unknown" and reason.startswith(f"{COULD_NOT_START}: "):
         subject["missing"] = "start"  # earlier releases said it only in words
-    more = {"untested": untested, "losses": _rows(fields, "losses", _read_loss, place), **subject}
+    more = {"details": details, "losses": _rows(fields, "losses", _read_loss, place), **subject}
     more["controls"] = _rows(fields, "controls", lambda row: _read_control(row, f"{place}: controls"), place)
     more["unused"] = _rows(fields, "unused", lambda row: {**row}, place)
-    gaps = _rows(fields, "gaps", lambda row: gap(str(row["key"]), **row["facts"]), place)
-    more["gaps"] = tuple(each for each in gaps if each.key in WORDS)  # `untested` has those of other releases too
+    more["gaps"] = _rows(fields, "gaps", lambda row: Gap(row["key"], str(row.get("why", "")), {**row["facts"]}), place)
     more["risk"] = _read_risk(fields["risk"], f"{place}: risk") if "risk" in fields else None
     more["places"] = _read_places(fields["places"], f"{place}: places") if "places" in fields else None
     more["profile"] = str(fields.get("profile", ""))
@@ -260,9 +262,8 @@ def _texts(data: Any) -> tuple[str, ...]:
 
 
 def _read_subject(fields: Mapping[str, Any], place: str) -> dict[str, Any]:
-    for name, known in (("about", get_args(About)), ("missing", get_args(Ground))):
-        if name in fields:
-            _word(fields, name, known, place)
+    if "about" in fields:
+        _word(fields, "about", get_args(About), place)
     return {name: str(fields[name]) for name in _SUBJECT if name in fields}
 
 

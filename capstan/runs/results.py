@@ -1,7 +1,7 @@
 """What the Python API returns about a cluster and about a run."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
@@ -12,7 +12,7 @@ from cluster.faults.held.listing import by_fault, faults_in
 if TYPE_CHECKING:
     from capstan.checkers.checker import CheckResult, Risk
     from capstan.checkers.validity.controlled import ControlResult
-    from capstan.checkers.validity.gaps import Gap
+    from capstan.checkers.validity.gaps import Detail, Gap
     from capstan.history.run import Run
     from capstan.scenario.model import Scenario
     from capstan.why.gathering.why import Answer
@@ -83,12 +83,12 @@ class Result:
     run: Run = field(repr=False)
     subject: str = ""
     """What the verdict is about: the store, the cluster, or an application by its name."""
-    untested: tuple[str, ...] = ()
-    """What the run seems to test and did not, such as "no pod was touched"."""
+    details: tuple[Detail, ...] = ()
+    """Clauses on the setting, such as "no pod of the application was touched"."""
     risk: Risk | None = None
     """What the faults could have harmed, as counts. It is None unless the verdict holds and a fault struck."""
     gaps: tuple[Gap, ...] = field(default=(), repr=False)
-    """The `key` and the `facts` of each sentence in `untested`, the most important one first."""
+    """Why it is unknown, each with its `key`, its `facts` and the sentence `why`. The gap that has decided is first."""
     controls: tuple[ControlResult, ...] = field(default=(), repr=False)
     """Says what the control runs of `control=True` have shown about each check."""
     _scenario: Scenario | None = field(default=None, repr=False, compare=False)
@@ -134,8 +134,9 @@ class Result:
         from capstan.history.own_hosts import ended_tasks
         from capstan.report import templates
         from capstan.report.diagrams import still_strip
-        from capstan.report.verdict import at_risk
+        from capstan.report.verdict import exposure
 
-        caveats, report = verdict_of(self.run, self.checks).caveats, self.folder and self.folder / "report.html"
+        verdict = replace(verdict_of(self.run, self.checks), details=self.details, risk=self.risk)
+        caveats, report = verdict.caveats, self.folder and self.folder / "report.html"
         strip = still_strip.strip_of(self.run)
-        return templates.for_notebook("result", self, at_risk(self.risk), caveats, ended_tasks(self.run), strip, report)
+        return templates.for_notebook("result", self, exposure(verdict), caveats, ended_tasks(self.run), strip, report)

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 
 from capstan.checkers.checker import Verdict
 from capstan.checkers.registry import CHECKS, evaluate
+from capstan.checkers.validity.gaps import Gap
 from capstan.connection.cluster_folder import hides_faults, load_spec
 from capstan.connection.running_cluster import RunningCluster
 from capstan.controls.control import Control
@@ -89,7 +90,8 @@ def load_run(folder: Path) -> tuple[Run, Verdict, list[str]]:
         missing.append(f"no {run_directory.VERDICT}: it has not been checked")
         verdict = Verdict("unknown", "this run has not been checked")
     if missing and verdict.outcome == "holds":
-        verdict = replace(verdict, outcome="unknown", reason=f"the run is incomplete: {missing[0]}")
+        gap = Gap("end", f"the run is incomplete: {missing[0]}")
+        verdict = replace(verdict, outcome="unknown", reason=gap.why, gaps=(gap,))
     return run, verdict, missing
 
 
@@ -546,5 +548,5 @@ def load(folder: str | os.PathLike[str]) -> Result:
 
 
 def _as_result(run: Run, verdict: Verdict, scenario: Scenario | None, place: Path | None) -> Result:
-    limits = verdict.subject, verdict.untested, verdict.risk, verdict.gaps
+    limits = verdict.subject, verdict.details, verdict.risk, verdict.gaps
     return Result(verdict.outcome, verdict.reason, place, verdict.results, run, *limits, verdict.controls, scenario)

@@ -383,7 +383,7 @@ def _result(job: Job) -> dict[str, Any]:
     result["report"] = (job.folder / run_directory.REPORT).exists()
     shown = ("check", "subject", "said", "expected", "as_expected", "summary")
     result["checks"] = [{key: check.get(key) for key in shown} for check in verdict["checks"]]
-    result |= {key: verdict.get(key, []) for key in ("caveats", "untested")}
+    result["caveats"] = verdict.get("caveats", [])
     if exposed := exposure(from_data(verdict)):
         result["atRisk"] = exposed
     if job.parent is not None:

@@ -1,4 +1,4 @@
-"""No mutant of an experiment with an own client holds, unless it says what it has not tested. A sample of the mutants
+"""No mutant of an experiment with an own client holds, unless its details say how it differs. A sample of the mutants
 runs; with more than one seed, all do."""
 
 import json
@@ -108,7 +108,7 @@ def test_an_experiment_is_violated(original, experiment):
 
 def test_a_database_that_syncs_holds_and_says_what_was_at_risk(play):
     _, verdict = play(SYNCING.document)
-    assert (verdict.outcome, verdict.untested) == ("holds", ())
+    assert (verdict.outcome, verdict.details) == ("holds", ())
     assert verdict.risk.writes > 0
     assert (verdict.risk.pods_read, verdict.risk.struck_serving_clients, verdict.risk.struck_idle) == (1, 1, 0)
     assert verdict.risk.unsynced_bytes is not None

@@ -41,7 +41,7 @@ def test_a_webhook_that_is_cut_off_blocks_writes(tmp_path, network):
     said = play(tmp_path, "webhook-cut-off", "", "", "--pod-network", network)
     assert "The validating webhook no-passwords.example.com failed from" in said
     assert "as `failurePolicy: Fail` says" in said
-    assert "not tested" not in said
+    assert "No client asked" not in said
 
 
 @pytest.mark.soak

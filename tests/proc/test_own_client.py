@@ -189,7 +189,7 @@ def test_a_client_that_answers_without_any_pod_is_not_green(shell):
     timeline = [*awaited("operations ok >= 5"), {"pause": "pod:db", "for": "0.2s", "blocking": True}]
     workloads = [workload(alone, options={"reads": "100%", "writes": "0%", "swaps": "0%"})]
     start(shell, "alone", workloads, timeline, [{"availability": {"atLeast": "99%"}}], "0.2s").end(2)
-    assert run_directory.load(shell.folder / "alone")[1].missing == "reach"
+    assert run_directory.load(shell.folder / "alone")[1].missing == "client"
 
 
 def test_a_run_that_is_killed_leaves_no_process(shell):

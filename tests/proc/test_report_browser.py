@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from capstan.checkers.registry import ManualCheckRequest, evaluate
+from capstan.checkers.validity.gaps import Detail
 from capstan.cli.main import main
 from capstan.history.record import NEVER, Failure, Operation
 from capstan.history.run import Run
@@ -594,7 +595,7 @@ def test_thirty_services_and_their_verdict_fit_the_first_screen_of_a_laptop(brow
     run = many_services()
     run = replace(run, strikes=tuple(replace(store_run().strikes[0], id=f"s{n}") for n in range(5)))
     found = verdict(outcome="violated", reason="a long reason " * 90)
-    found = replace(found, subject="application shop", about="application", untested=("no pod was touched",))
+    found = replace(found, subject="application shop", about="application", details=(Detail("", "no pod was touched"),))
     (tmp_path / "p.html").write_text(render_report(run, found))
     browser.size(1366, 680)
     browser.open(tmp_path / "p.html", READY)

@@ -76,14 +76,14 @@ def test_a_cpu_request_protects_from_a_neighbour():
     other = named("v1", "Pod", containers=[{"name": "a", "image": "nginx", "resources": {"requests": {"cpu": "1"}}}])
     timeline = {"wait": "1s"}, {"stress": "pod:web", "cpu": 8, "for": "4s"}, WAIT
     run, verdict = play(scenario(*timeline, objects=[other]), 0)
-    assert "no-pod-touched" not in [gap.key for gap in verdict.gaps]
+    assert "no-pod-touched" not in [each.key for each in verdict.details]
     answer = why_it_failed(run)
     assert (answer.origin, shortages(answer)) == ("fault", {"node"})
     run, verdict = play(scenario(*timeline, objects=[other], requests={"cpu": "1"}), 0)
     assert verdict.outcome == "holds", verdict.reason
     assert latency(run) == pytest.approx(0.022, abs=0.002)
     _, verdict = play(scenario({"stress": "pod:web", "cpu": 0.5, "for": "1s"}, objects=[other]), 0)
-    assert "no-pod-touched" in [gap.key for gap in verdict.gaps]
+    assert "no-pod-touched" in [each.key for each in verdict.details]
 
 
 @pytest.mark.parametrize("action", ["kill", "pause"])

@@ -1,4 +1,4 @@
-"""No mutant of an experiment holds in the simulator, unless it says what it has not tested. A sample of the mutants
+"""No mutant of an experiment holds in the simulator, unless its details say how it differs. A sample of the mutants
 runs; with more than one seed, all do."""
 
 import json

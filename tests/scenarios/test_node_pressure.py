@@ -154,7 +154,7 @@ def test_a_workload_replaces_its_evicted_pod_which_grows_again(kind):
 )
 def test_why_tells_the_chain_of_an_outage(name, last, chain):
     run, verdict = play(load(name), 0)
-    assert "no-pod-touched" not in [gap.key for gap in verdict.gaps]
+    assert "no-pod-touched" not in [each.key for each in verdict.details]
     assert {"under stress, and worker-0 ran" in each.headline for each in suggestions(evidence_of_run(run))} == {True}
     *_, (time, subject) = ((at, d["subject"]) for at, _, d, _ in journal_events(run, "decision") if d["rule"] == last)
     answer = Explainer(evidence_of_run(run)).explain(subject, at=time)

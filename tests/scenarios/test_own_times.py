@@ -103,7 +103,7 @@ def test_an_entry_of_links_that_nothing_meets_is_named(link, outcome, is_met):
     scenario = read(cluster, duration=0.1, steadyState=["all nodes are Ready"])
     verdict = evaluate(simulate(scenario, 0), scenario.checks)
     assert verdict.outcome == outcome
-    assert ("link-not-met" in [gap.key for gap in verdict.gaps]) != is_met
+    assert ("link-not-met" in [each.key for each in verdict.details]) != is_met
 
 
 def test_a_delay_can_have_a_heavy_tail(tmp_path):

@@ -49,14 +49,7 @@ PROMISED = """
     daemonset-flapping-node workers-join-and-leave
 """.split()
 """These show CAP, failover and DaemonSets, which the README promises."""
-AVOIDABLE_GAPS = (
-    "side-without-clients",
-    "await-never-false",
-    "cut-not-met",
-    "fault-too-short",
-    "run-too-short",
-    "daemonset-untouched",
-)
+AVOIDABLE_DETAILS = ("never-false", "short-fault", "daemonset-untouched")
 """A scenario with one of these would be a bad example to copy."""
 
 
@@ -88,7 +81,7 @@ def test_a_shipped_scenario_has_its_expected_outcome(scenario: str, seed: int) -
         assert (strike.proof, strike.error) == ("confirmed", ""), f"{strike.name} of {strike.place}"
     for judged in verdict.results:
         assert judged.finding.looked_at > 0, f"{judged.finding.check} saw nothing"
-    assert not [str(gap) for gap in verdict.gaps if gap.key in AVOIDABLE_GAPS]
+    assert not [each for each in verdict.details if each.key in AVOIDABLE_DETAILS]
     assert_chains_reach_their_causes(run)
 
 

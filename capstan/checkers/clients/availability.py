@@ -41,6 +41,8 @@ from capstan.history.run import Run
 from cluster.base.errors import REASONS
 from cluster.base.wording import counted
 
+_TIMES = {"all": "in the whole run", "fault": "during the faults", "aftermath": "from the first fault on"}
+
 
 @dataclass(frozen=True, slots=True)
 class OperationCounts:
@@ -105,7 +107,7 @@ def _check_availability(run: Run, options: Options) -> Finding:
         sentences.append(_silence(found))
     finding = Finding("availability", "ok", summary, len(found.requests), sentences, {}, figures)
     if all(options[limit] is None for limit in ("atLeast", "atMost", "within")):
-        return replace(finding, outcome="unknown", summary=f"{summary}; no limit is set")
+        return replace(finding, outcome="unknown", summary=f"{summary}; no limit is set, so give `atLeast` or `within`")
     return _violation(run, finding, found) if found.too_few or found.too_many or found.too_long else finding
 
 
@@ -137,14 +139,6 @@ def _measure(run: Run, options: Options) -> _Measurement | None:
     )
 
 
-def share_answered_at_last(run: Run, options: Options) -> float:
-    """Returns the share of the counted requests that were answered, even if only when the fault was over."""
-    found = _measure(run, options)
-    if found is None:
-        return 0.0
-    return sum(r.outcome == "ok" or r.error == HELD_BACK for r in found.requests) / len(found.requests)
-
-
 def _summary(run: Run, found: _Measurement, options: Options) -> str:
     """Returns the sentence that may become the verdict. The causes are left to the sentences below it."""
     least, most, answered = options["atLeast"], options["atMost"], found.answered
@@ -172,14 +166,17 @@ def _summary(run: Run, found: _Measurement, options: Options) -> str:
 
 
 def describe_requests(run: Run, requests: Sequence[Request], options: Options) -> str:
-    """Returns their number and their side, as in "120 operations in the minority"."""
-    site, operations = options["site"], [r.operation for r in requests]
-    text = f"{len(operations)} {'requests' if all(o.asks_service for o in operations) else 'operations'}"
-    if site in ("majority", "minority"):
-        return f"{text} in the {site}"
+    """Returns their number and whose they are, as in "120 operations of writers in the minority"."""
+    site, during, operations = options["site"], options["during"], [r.operation for r in requests]
+    noun = "requests" if all(o.asks_service for o in operations) else "operations"
+    words = [str(len(operations)), options["mode"], options["kind"], noun]
+    words += ["of", options["workload"]] if options["workload"] else []
     if site:
-        return f"{text} {'on' if site.startswith('side ') else 'at'} {site}"
-    return f"{text} {place_of_clients(run, operations)}" if options["during"] == "partition" else text
+        words += ["in the" if site in ("majority", "minority") else "on" if site.startswith("side ") else "at", site]
+    elif during == "partition":
+        words.append(place_of_clients(run, operations))
+    words.append(_TIMES.get(during, "") if run.strikes else "")
+    return " ".join(filter(None, words))
 
 
 def _failures(found: _Measurement) -> str:

@@ -13,7 +13,7 @@ from capstan.checkers.datatypes.sets import judge_sets
 from capstan.checkers.datatypes.tally import Tally, full_finding
 from capstan.checkers.datatypes.tokens import judge_tokens
 from capstan.checkers.options import Option, Options
-from capstan.checkers.validity.gaps import Gap, gap
+from capstan.checkers.validity.gaps import Detail
 from capstan.history.datatypes import KINDS_OF, first_misfit, operations_on
 from capstan.history.record import Operation
 from capstan.history.run import Run
@@ -29,12 +29,18 @@ def _operations(run: Run, datatype: str) -> Sequence[Operation]:
     return operations_on(datatype, run.operations)
 
 
-def _forgiven(name: str, tally: Tally) -> Iterator[Gap]:
-    """Yields a gap for each kind of anomaly that was seen, and that an option lets pass."""
+def _forgiven(name: str, tally: Tally) -> Iterator[Detail]:
+    """Yields a clause for each kind of anomaly that was seen, and that an option lets pass."""
     if "stale" in tally.allowed and (count := tally.counts["stale"]):
-        yield gap("stale-reads-allowed", check=name, elements=counted(count, "element"))
+        yield Detail(
+            "stale-reads-allowed",
+            f"later reads lacked {counted(count, 'element')}, and `{name}` allows that without `linearizable: true`",
+        )
     if "duplicated" in tally.allowed and (count := tally.counts["duplicated"]):
-        yield gap("duplicates-allowed", check=name, duplicates=counted(count, "duplicate"))
+        yield Detail(
+            "duplicates-allowed",
+            f"`{name}` saw {counted(count, 'duplicate')}, and allows that without `duplicates: false`",
+        )
 
 
 def _check(name: str, datatype: str, decide: Callable[..., Tally], doc: str, **declared: Option) -> dict[str, Check]:
@@ -47,7 +53,7 @@ def _check(name: str, datatype: str, decide: Callable[..., Tally], doc: str, **d
             return Finding(name, "unknown", f"{place}: {misfit.sentence()}", missing="client")
         tally = decide(operations, **{option: options[option] for option in declared})
         tally.left_out["operations on other data"] += len(run.operations) - len(operations)
-        return replace(full_finding(name, tally, run.operations), gaps=tuple(_forgiven(name, tally)))
+        return replace(full_finding(name, tally, run.operations), details=tuple(_forgiven(name, tally)))
 
     needs = Needs(clients=(datatype,), stake="writes" if datatype in _KEEPING else "operations")
     needs = replace(needs, sees_losses=datatype != "bank")  # a transfer that is lost whole leaves the total as it was

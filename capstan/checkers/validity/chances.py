@@ -4,12 +4,13 @@ import math
 from collections.abc import Iterable, Iterator, Sequence
 
 from capstan.checkers.application import Application, changes_reaching_pods
-from capstan.checkers.checker import Chances, Missing
+from capstan.checkers.checker import Chances
 from capstan.checkers.clients.acknowledged import is_write
 from capstan.checkers.clients.availability import of_these_clients
 from capstan.checkers.clients.requests import Request, requests_of, workload_of
 from capstan.checkers.fault_windows import Window, counted_windows, fault_end, hitting, overlaps
 from capstan.checkers.options import Options
+from capstan.checkers.validity.gaps import Gap
 from capstan.checkers.validity.partition_sides import side_of_client
 from capstan.history.effects import Names
 from capstan.history.record import CLIENT_OFF, FINAL_MODE, Operation
@@ -51,7 +52,7 @@ def of_requests(run: Run, application: Application | None, options: Options) -> 
             break
     count = _count(requests, windows)
     why = f"no request was made {when}; raise the workload's `rate`, and let the fault spare its clients"
-    return Chances(count, None if count else Missing("risk", f"nothing was at risk: {why}"))
+    return Chances(count, None if count else Gap("few-requests", f"nothing was at risk: {why}"))
 
 
 def times_of_effect(run: Run, application: Application | None) -> list[Window]:

@@ -6,12 +6,12 @@ It stays ok, and names each DaemonSet that was spared, if a fault named the cont
 from dataclasses import replace
 
 from capstan.checkers.application import Application, changes_touching, struck_targets, touch_of, with_pods
-from capstan.checkers.checker import Finding, Missing
+from capstan.checkers.checker import Finding
 from capstan.checkers.fault_windows import hitting, machine_of
 from capstan.checkers.inventory import Inventory, SeenPod
 from capstan.checkers.object_checks import observer_events
 from capstan.checkers.validity.fairness import listed_faults, names_control_plane
-from capstan.checkers.validity.gaps import gap
+from capstan.checkers.validity.gaps import Detail, Gap
 from capstan.history.run import InjectedFault, Run
 from cluster.api import meta
 
@@ -34,20 +34,24 @@ class DaemonSetNodes:
         is_calm = not hitting(run) and not any(each.role == "change" for each in run.moments)
         self._spared = [] if is_calm else [each.name for each in self._all if not self._was_touched(each)]
 
-    def missing(self) -> Missing | None:
+    def missing(self) -> Gap | None:
         faults = hitting(self._run)
         if not faults or not self._spared or len(self._spared) < len(self._all):
             return None
         if any(names_control_plane(self._run, fault) for fault in faults):
             return None
-        lack = gap("daemonset-untouched", daemonsets=" or ".join(self._spared))
-        return Missing("touch", f"{lack}: {listed_faults(faults)} hit something else; aim at its pods or their nodes")
+        why = f"{self._clause}: {listed_faults(faults)} hit something else"
+        return Gap("touch", f"{why}; aim at its pods or their nodes")
 
     def stated_in(self, finding: Finding) -> Finding:
         if not self._spared:
             return finding
-        lack = gap("daemonset-untouched", daemonsets=" or ".join(self._spared))
-        return replace(finding, summary=f"{finding.summary}; {lack}", gaps=(*finding.gaps, lack))
+        detail = Detail("daemonset-untouched", self._clause)
+        return replace(finding, summary=f"{finding.summary}; {detail.text}", details=(*finding.details, detail))
+
+    @property
+    def _clause(self) -> str:
+        return f"no fault touched a node of the DaemonSet {' or '.join(self._spared)}"
 
     def _was_touched(self, daemon_set: Application) -> bool:
         changes = (each for each in self._run.moments if each.role == "change")

@@ -1,4 +1,4 @@
-"""Decides whether a run has tested the subjects of its checks, and says what it has left untested.
+"""Decides whether a run has tested the subjects of its checks.
 
     fair      A fault or a write of the timeline touched the application, a fault named the control plane, or there was
               no fault at all. In the last two cases the verdict says so.
@@ -12,18 +12,15 @@ from dataclasses import dataclass
 
 from capstan.checkers.application import (
     Application,
-    changes_reaching_pods,
     changes_touching,
     machines_of,
     pods_under,
-    struck_targets,
     touch_of,
-    without_addons,
 )
-from capstan.checkers.checker import STORE, Missing
+from capstan.checkers.checker import STORE
 from capstan.checkers.clients.final_readers import some_names
 from capstan.checkers.clients.requests import workload_of
-from capstan.checkers.fault_windows import hitting, machine_of, overlaps
+from capstan.checkers.fault_windows import fault_end, hitting, machine_of, overlaps
 from capstan.checkers.inventory import SeenPod
 from capstan.checkers.validity.chances import span_of, time_of_effect
 from capstan.checkers.validity.gaps import Gap, gap
@@ -39,6 +36,7 @@ from cluster.faults.rules import POD
 
 BEYOND_HEALING: tuple[EffectKind, ...] = ("wiped", "damaged")
 """What a fault has done to files stays when it ends."""
+HEALED_AT_ONCE = "it was healed at once; give it `for` and `blocking: true`, or `wait` before the `heal`"
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,33 +49,61 @@ class Weakness:
     bears_on: Bearing = "all"
 
     @property
-    def missing(self) -> Missing:
-        return Missing("strength", "; ".join(filter(None, (f"`{self.fault.name}` {self.lacking}", self.remedy))))
+    def gap(self) -> Gap:
+        why = "; ".join(filter(None, (f"`{self.fault.name}` {self.lacking}", self.remedy)))
+        return gap("weak-fault", why, fault=self.fault.name)
 
 
-def unfair_to(run: Run, application: Application, *, judges_data: bool, wants_answers: bool) -> Missing | None:
+def unfair_to(run: Run, application: Application, *, judges_data: bool, wants_answers: bool) -> Gap | None:
     """Returns why an ok would say nothing about the application. Unless it `wants_answers`, a check may be about
     clients that cannot get through to the pods."""
     if not application.reached and (wants_answers or not application.pods):
         clients = ", ".join(application.workloads)
-        return Missing("reach", f"no client of {clients} reached a pod; check the address to which they connect")
+        return Gap("client", f"no client of {clients} reached a pod; check the address to which they connect")
     faults = hitting(run)
     aimed = (touch_of(run, application, fault) or names_control_plane(run, fault) for fault in faults)
     if faults and not any(aimed) and not changes_touching(run, application):
         text = f"no fault touched {application.title}: {listed_faults(faults)} hit something else"
-        return Missing("touch", f"{text}; aim at its pods, their connections or their nodes")
+        return Gap("touch", f"{text}; aim at its pods, their connections or their nodes")
     for each in weaknesses(run, application):
         if each.bears_on in ("all", "data" if judges_data else "requests"):
-            return each.missing
+            return each.gap
+    return None if judges_data else _unasked(run, application)
+
+
+def _unasked(run: Run, application: Application) -> Gap | None:
+    """Returns a gap if no request can have noticed any fault of one entry of the timeline."""
+    own = (o for o in run.operations if workload_of(o) in application.workloads and o.error != CLIENT_OFF)
+    spans, faults = list(map(span_of, own)), [each for each in on_pods(run, application) if not each.may_miss]
+    noticed = {fault.place for fault in faults if overlaps(time_of_effect(run, fault), spans)}
+    if missed := [fault for fault in faults if fault.place not in noticed]:
+        return Gap("few-requests", f"no client asked during {listed_faults(missed)}; raise the workload's `rate`")
     return None
 
 
-def unused_load(run: Run, subjects: Subjects) -> Missing | None:
-    """Returns a missing ground if a fault has done nothing but raise a load, and no autoscaler was there to see it."""
+def on_pods(run: Run, application: Application) -> list[InjectedFault]:
+    return [fault for fault in hitting(run) if touch_of(run, application, fault) == "pods"]
+
+
+def healed_at_once(run: Run) -> Gap | None:
+    """Returns a gap if a `heal` has ended a fault as soon as it began, unless what it did outlasts that."""
+    reactions = [event.time for event in run.moments if event.role == "await" and not event.never_false]
+    for fault in (each for each in hitting(run) if each.healed_at_once and not each.did(*BEYOND_HEALING)):
+        if fault.planned > AT_ONCE:
+            remedy = "give it `blocking: true`, or leave out the `heal`"
+            return Weakness(fault, f"was healed at once, and not after {fault.planned:g} s", remedy).gap
+        was_awaited = any(fault.since <= time <= fault_end(fault, run) for time in reactions)
+        if not was_awaited and not fault.did("ended", "containers ended", "powered off"):
+            return gap("weak-fault", f"`{fault.name}`: {HEALED_AT_ONCE}", fault=fault.name)
+    return None
+
+
+def unused_load(run: Run, subjects: Subjects) -> Gap | None:
+    """Returns a gap if a fault has done nothing but raise a load, and no autoscaler was there to see it."""
     for fault in (each for each in hitting(run) if each.did("strained")):
         for each in unmodelled(run, fault, subjects.inventory.pods):
             if each.only_load and not _has_autoscaler(run):
-                return Weakness(fault, each.lacking, each.remedy).missing
+                return Weakness(fault, each.lacking, each.remedy).gap
     return None
 
 
@@ -86,28 +112,26 @@ def _has_autoscaler(run: Run) -> bool:
     return any(EVENT_SPOOLING.select(events, ("HorizontalPodAutoscaler",)) for events in histories)
 
 
-def unfair_to_store(run: Run, subjects: Subjects) -> Missing | None:
-    """Returns a missing ground if the cluster has pods of the user, and the faults have touched neither the store nor
-    its clients. It does not matter whether such a pod happened to be on a worker that they struck. Cuts that have
-    missed the store lack a ground in any cluster."""
+def unfair_to_store(run: Run, subjects: Subjects) -> Gap | None:
+    """Returns a gap if the faults have touched neither the store nor its clients."""
     faults = hitting(run)
     if not faults or touching_store(run, faults):
         return None
-    if all(pod.is_addon for pod in subjects.inventory.pods):
-        if not all(fault.did("cut") for fault in faults):
-            return None
-        text = f"no request could have met `{faults[0].name}`: the store and its clients were all on one side"
-        return Missing("risk", f"{text}; put clients across the cut with `at: every side`, or divide the masters")
     text = f"the faults touched only workers, pods or objects, and the checks judge only {STORE}"
-    remedy = "give the workload a `client`, or add a workload of the type http with the check availability"
-    return Missing("touch", f"{text}; to judge an application, {remedy}")
+    if not all(pod.is_addon for pod in subjects.inventory.pods):
+        remedy = "give the workload a `client`, or add a workload of the type http with the check availability"
+        return Gap("touch", f"{text}; to judge an application, {remedy}")
+    if not all(fault.did("cut") for fault in faults):
+        return Gap("touch", f"{text}; strike a master")
+    text = f"no request could have met `{faults[0].name}`: the store and its clients were all on one side"
+    return Gap("cut-not-met", f"{text}; put clients across the cut with `at: every side`")
 
 
 def names_control_plane(run: Run, fault: InjectedFault) -> bool:
     """Returns whether its entry means the control plane. A shape without `of` divides the masters only by default."""
     if fault.did(*ON_CONTROL_PLANE):
         return True
-    if fault.objects or _names_pods(fault):
+    if fault.objects or names_pods(fault):
         return False
     if fault.was("default sides"):
         return fault.was("around the leader")
@@ -120,9 +144,6 @@ def weaknesses(run: Run, application: Application) -> Iterator[Weakness]:
             yield from _spared_volumes(fault, pods_under(run, application.members, fault))
         for each in unmodelled(run, fault, application.members):
             yield Weakness(fault, each.lacking, each.remedy, each.bears_on)
-        if fault.healed_at_once and fault.planned > AT_ONCE and touch_of(run, application, fault):
-            remedy = "give it `blocking: true`, or leave out the `heal`"
-            yield Weakness(fault, f"was healed at once, and not after {fault.planned:g} s", remedy)
 
 
 def _spared_volumes(fault: InjectedFault, under: Sequence[SeenPod]) -> Iterator[Weakness]:
@@ -134,100 +155,13 @@ def _spared_volumes(fault: InjectedFault, under: Sequence[SeenPod]) -> Iterator[
         yield Weakness(fault, lacking, remedy, "data")
 
 
-# ── what was not tested ──────────────────────────────────────────────────────────────────────────────────────
-
-
-def gaps(run: Run, subjects: Subjects, applications: Sequence[Application], *, store: bool) -> Iterator[Gap]:
-    """`applications` are those that checks have judged, and `store` says that the other checks judge the store only."""
-    if not subjects.has_cluster or "timeline" not in (run.meta.phases or ("timeline",)):
-        return
-    if run.meta.unapplied:
-        yield gap("settings-unapplied", settings=", ".join(run.meta.unapplied))
-    yield from (gap("link-not-met", place=place) for place in run.meta.unmet_links)
-    unmoved = (event.condition for event in run.moments if event.never_false)
-    yield from (gap("await-never-false", condition=condition.text) for condition in unmoved if condition)
-    faults = hitting(run)
-    is_calm = not faults and not any(each.role == "change" for each in run.moments)
-    if is_calm:
-        yield gap("no-hit" if run.strikes else "no-fault")
-    elif applications:
-        yield from (*_untouched(run, applications), *_unasked(run, applications))
-    if store and not is_calm and not touching_store(run, faults):
-        yield gap("store-untouched")
-    yield from _unjudged(run, subjects, applications)
-    yield from _weaker(run, applications)
-    yield from (gap("pods-unknown", why=each.unseen) for each in applications if each.unseen)
-
-
-def _weaker(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
-    weak = [each for application in applications for each in weaknesses(run, application)]
-    yield from (gap("weak-fault", fault=each.fault.name, lacking=each.lacking) for each in weak)
-    missed = (fault for fault in run.strikes if fault.proof == "nothing to hit" and not (fault.error or fault.may_miss))
-    healed = (fault for fault in (*hitting(run), *missed) if fault.healed_at_once and not fault.did(*BEYOND_HEALING))
-    if brief := [fault for fault in healed if all(each.fault is not fault for each in weak)]:
-        yield gap("healed-at-once", faults=listed_faults(brief))
-    yield from (gap("fault-left-out", place=event.place) for event in run.moments if event.role == "left out")
-
-
-def _untouched(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
-    if not any(_was_touched(run, each) for each in applications):
-        yield gap("no-pod-touched", **_struck_nodes(run, applications))
-        return
-    for each in applications:
-        if not _was_touched(run, without_addons(each)):  # a single lookup makes kube-dns a part of an application
-            yield gap("application-untouched", application=each.title, **_struck_nodes(run, [without_addons(each)]))
-
-
-def _struck_nodes(run: Run, applications: Sequence[Application]) -> dict[str, str]:
-    """Returns the fact that tells a fault on the nodes of these applications from one on the masters, if it holds."""
-    pods = [pod for each in applications for pod in each.members]
-    nodes: set[str] = set()
-    for fault in hitting(run):
-        nodes |= {pod.node for pod in pods_under(run, pods, fault)} & struck_targets(fault)
-    return {"nodes": some_names(sorted(nodes))} if nodes else {}
-
-
-def _was_touched(run: Run, application: Application) -> bool:
-    return bool(_on_pods(run, application) or changes_reaching_pods(run, application))
-
-
-def _on_pods(run: Run, application: Application) -> list[InjectedFault]:
-    return [fault for fault in hitting(run) if touch_of(run, application, fault) == "pods"]
-
-
-def _unasked(run: Run, applications: Sequence[Application]) -> Iterator[Gap]:
-    """Yields the faults that no request can have noticed."""
-    for each in applications:
-        spans = [span_of(o) for o in run.operations if workload_of(o) in each.workloads and o.error != CLIENT_OFF]
-        if missed := [fault for fault in _on_pods(run, each) if not overlaps(time_of_effect(run, fault), spans)]:
-            yield gap("no-request-during-fault", faults=listed_faults(missed))
-
-
-def _unjudged(run: Run, subjects: Subjects, applications: Sequence[Application]) -> Iterator[Gap]:
-    judged = {name for application in applications for name in application.workloads}
-    if idle := [name for name in subjects.asking_pods if name not in judged]:
-        yield gap("answers-unjudged", workloads=", ".join(idle))
-    is_asked = run.meta.asks_pods or any(event.role == "await" for event in run.moments)
-    if not (is_asked or run.meta.tests) and any(map(_names_pods, hitting(run))):
-        yield gap("pods-unasked")
-
-
-def unjudged_store_clients(run: Run) -> Iterator[Gap]:
-    """Yields a gap for the clients of the store or the API, in a run whose checks ask only whether the faults hit."""
-    if any(event.role == "await" for event in run.moments):
-        return
-    names = {workload_of(o) for o in run.operations if not o.asks_service and not _is_own(run, o.workload)}
-    if names - {""}:
-        yield gap("answers-unjudged", workloads=", ".join(sorted(names - {""})))
-
-
-def _names_pods(fault: InjectedFault) -> bool:
+def names_pods(fault: InjectedFault) -> bool:
     return any(kind == "Pod" for kind, _ in fault.objects) or any(name.startswith(POD) for name in fault.targets)
 
 
 def touching_store(run: Run, faults: Sequence[InjectedFault]) -> list[InjectedFault]:
     """Returns the faults that may have met the control plane, or a client of the store on a worker."""
-    places = {o.site for o in run.operations if not o.asks_service and not _is_own(run, o.workload)}
+    places = {o.site for o in run.operations if not o.asks_service and not is_own(run, o.workload)}
     sites = {machine_of(run, place) for place in places}
 
     def touches(fault: InjectedFault) -> bool:
@@ -241,14 +175,14 @@ def touching_store(run: Run, faults: Sequence[InjectedFault]) -> list[InjectedFa
 
 def _side_of_all_masters(run: Run, fault: InjectedFault) -> set[str]:
     """Returns the side of a cut that is the only one with masters. They stay together, and lose only the others."""
-    if not fault.did("cut") or _names_pods(fault) or fault.targets == (fault.groups or [()])[0]:
+    if not fault.did("cut") or names_pods(fault) or fault.targets == (fault.groups or [()])[0]:
         return set()  # an isolation has only its small side as its targets
     sides = [{machine_of(run, name) for name in group} for group in fault.groups]
     with_masters = [side for side in sides if not all(map(is_worker, side))]
     return with_masters[0] if len(with_masters) == 1 else set()
 
 
-def _is_own(run: Run, workload: str) -> bool:
+def is_own(run: Run, workload: str) -> bool:
     return workload in run.meta.own_clients
 
 

@@ -1,51 +1,43 @@
-"""Makes a check or a condition unknown if one of the grounds that it rests on is missing.
+"""Makes a check or a condition unknown if one of the grounds that it rests on is missing, which is its gap.
 
-    start      The run did not fail before its first fault.
-    end        The run reached its end.
-    fault      Every entry of the timeline hit something.
-    history    The observer missed no change of the kinds that the check reads.
-    real       No placeholder or guess ran in the pods that it depends on, and policies were enforced.
-    client     A workload's own client and generator kept to the protocol, and got answers.
-    data       There was something to look at, and a read of an own client returned a value that was written.
-    reach      The clients of an application reached one of its pods.
-    touch      A fault touched the subject.
-    strength   No fault was weaker than its name. `unmodelled.py` lists what the worlds leave out.
-    risk       The check had a chance to fail: a fault could have harmed the data or the requests that it reads.
-    work       Each mechanism that the scenario names had work. Only the verdict rests on that.
+A check declares its grounds in `Check.needs`. `fairness.py` and `daemonset_nodes.py` decide whether the faults were
+aimed at its subject, and `risk.py`, `chances.py`, `unmet_cuts.py`, `limits.py` and `successors.py` whether it had a
+chance to fail.
 
-A check declares its own in `Check.needs`. `fairness.py` decides on reach, touch and strength, `daemonset_nodes.py` on
-the touch of DaemonSets, `risk.py`, `chances.py` and `unmet_cuts.py` on risk, and `work/` on the last.
 `Grounds.judge` is the only caller of a check's function, and gives it only the kinds of objects that it declares. So a
 check cannot rest on more than it says. In a federation, each cluster has its own observer and so its own history. The
 other grounds are those of the whole run.
 """
 
 import math
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
 from capstan.checkers import clusters as member_clusters
 from capstan.checkers.application import Application
-from capstan.checkers.checker import COULD_NOT_START, Chances, Check, Finding, Missing, PodChoice
+from capstan.checkers.checker import COULD_NOT_START, Chances, Check, Finding, PodChoice
 from capstan.checkers.clients.availability import of_these_clients
 from capstan.checkers.clients.one_workload import operations_read
 from capstan.checkers.clients.requests import requests_of, workload_of
 from capstan.checkers.crash_points import with_crash_point
 from capstan.checkers.fault_windows import add_causes, fault_end
 from capstan.checkers.options import Options
-from capstan.checkers.validity import chances, fairness, gaps, limits, own_clients, run_validity, successors
+from capstan.checkers.validity import chances, fairness, limits, own_clients, run_validity, successors
+from capstan.checkers.validity.awaits import passed_too_soon
 from capstan.checkers.validity.daemonset_nodes import DaemonSetNodes
+from capstan.checkers.validity.gaps import Detail, Gap, gap
 from capstan.checkers.validity.observation import Observation, observation_of, restore_gaps
 from capstan.checkers.validity.partition_sides import Sides, sides_of, why_side_is_empty
 from capstan.checkers.validity.risk import Exposure
 from capstan.checkers.validity.stand_ins import StandIn, among, stand_ins, unenforced
 from capstan.checkers.validity.subjects import Scope, Subject, Subjects, own_clients_read, scope_of
-from capstan.checkers.validity.unmet_cuts import HEALED_AT_ONCE, Cuts
+from capstan.checkers.validity.unmet_cuts import Cuts
 from capstan.checkers.work.mechanisms import Mechanisms
 from capstan.history.members import of_cluster
 from capstan.history.record import FINAL_MODE
-from capstan.history.run import EVENT_SPOOLING, AskedCondition, Gap, ObjectEvent, Run, TimelineEvent
+from capstan.history.run import EVENT_SPOOLING, AskedCondition, InjectedFault, ObjectEvent, Run, TimelineEvent
+from capstan.history.run import Gap as Blindness
 from cluster.config.cluster_names import HUB, in_world
 from cluster.journal.records import JOURNAL_SPOOLING, notes
 
@@ -53,7 +45,7 @@ OF_PODS = ("Pod", "Deployment", "ReplicaSet", "DaemonSet", "StatefulSet", "Job",
 """Kinds whose state depends on what containers do."""
 IN_FLIGHT = 0.25
 """Seconds before a fault in which a request may have left and still fail because of it."""
-_NO_START = Missing("start", f"the run {COULD_NOT_START}")
+_NO_START = Gap("start", f"the run {COULD_NOT_START}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,8 +86,6 @@ class Grounds:
         self.cuts = Cuts(run, self.subjects, [options["site"] for options in availability])
         self.judged: list[Subject] = []
         """The subject of each check that `judge` has been called for."""
-        self.unrisked: list[gaps.Gap] = []
-        """Each thing that the ok of a check of operations seems to cover, although it was not at risk."""
         self._exposures: dict[Application | None, Exposure] = {}
         self._sides: dict[tuple[Application | None, bool], Sides | None] = {}
         self._recorded = run
@@ -105,7 +95,7 @@ class Grounds:
         """The sentences of the stand-ins in the pods that a check or a condition has depended on."""
 
     @cached_property
-    def conditions(self) -> list[tuple[TimelineEvent, Missing | None]]:
+    def conditions(self) -> list[tuple[TimelineEvent, Gap | None]]:
         """The events of the timeline, each with the ground that it lacks. A condition that lacks one is unknown."""
         found = []
         for moment in self._recorded.moments:
@@ -120,25 +110,28 @@ class Grounds:
         return replace(self._recorded, moments=tuple(moment for moment, _ in self.conditions))
 
     def judge(self, name: str, check: Check, options: Options) -> Finding:
-        """Returns what the check finds about its subject, or unknown with the ground that is missing."""
+        """Returns what the check finds about its subject, or unknown with its gap."""
         check = check.with_options(options)
         subject = self.subjects.of_check(check, options)
         self.judged.append(subject)
         case = _Case(check, options, subject, own_clients_read(self._recorded, check, options))
         finding = self._with_sides(self._in_clusters(name, case), case)
         finding = self._with_daemonsets(finding, check)
-        if finding.outcome == "ok":
-            finding = replace(finding, gaps=(*finding.gaps, *self._gaps_of_ok(finding, case)))
+        if finding.outcome == "ok" and (missing := self._unseen(finding, case)):
+            finding = _unknown(finding, missing)
         return replace(finding, subject=subject.name, about=subject.about)
 
-    def _gaps_of_ok(self, finding: Finding, case: _Case) -> Iterator[gaps.Gap]:
+    def _unseen(self, finding: Finding, case: _Case) -> Gap | None:
+        """Returns a gap if the run was too short or too thin for an ok."""
         needs = case.check.needs
+        if finding.open_until and "settle" in self._recorded.meta.phases:
+            return _needed_settle(finding, self._recorded, "the run ended before the check could judge everything")
         if needs.after:
-            yield from successors.gaps(self._recorded, finding.check, needs.after)
-        if needs.requests:
-            cluster = case.options.values.get("cluster")
-            run = self._parts[cluster] if cluster else self.run
-            yield from limits.gaps(run, case.check, case.options, finding, self._availability)
+            return successors.gap_of(self._recorded, needs.after)
+        if not needs.requests:
+            return None
+        cluster = case.options.values.get("cluster")
+        return limits.gap_of(self._parts[cluster] if cluster else self.run, case.options, finding)
 
     def _with_daemonsets(self, finding: Finding, check: Check) -> Finding:
         if finding.outcome != "ok" or not check.needs.daemonsets:
@@ -164,11 +157,10 @@ class Grounds:
         if (sides := self._sides[key]) is None:
             return finding
         finding = replace(finding, because=(*finding.because, sides.sentence))
-        # `tests` has words for what the sides demand of Capstan's Raft and of requests, but not for other data.
-        has_words = not case.is_of_data or (application is None and self._recorded.meta.engine == "raft")
-        if self._recorded.meta.tests and has_words:
-            return finding
-        return replace(finding, gaps=(*finding.gaps, *sides.gaps))
+        if sides.gap:
+            return _unknown(finding, sides.gap)
+        lacks = [Detail("side-without-clients", sides.sentence)] if sides.unserved else []
+        return replace(finding, details=(*finding.details, *lacks))
 
     def exposure(self, application: Application | None) -> Exposure:
         """Returns what the faults could do to an application, or without one to the store."""
@@ -189,30 +181,36 @@ class Grounds:
             return self._judge(case, self._whole(kinds), self._first_gap(case, self._parts))
         findings, idle = {}, []
         for cluster in clusters:
-            part, gap = self._parts[cluster], self._first_gap(case, [cluster])
+            part, blind = self._parts[cluster], self._first_gap(case, [cluster])
             seen = part if kinds is None else replace(part, events=self._events(cluster, kinds))
-            finding = self._judge(case, seen, gap)
+            finding = self._judge(case, seen, blind)
             if finding.outcome == "unknown" and not finding.looked_at:
-                if gap is not None:
-                    finding = replace(finding, summary=_describe(gap), missing="history")
+                if blind is not None:
+                    finding = replace(finding, summary=_describe(blind), missing="history")
                 elif not ("finals" in case.check.looks_at and part.finals.get("unanswered")):
                     idle.append(cluster)
             # The numbers in evidence count the operations and records of one cluster, and a report has those of all.
             findings[cluster] = replace(finding, evidence={})
         return member_clusters.joined(findings, idle)
 
-    def _judge(self, case: _Case, run: Run, gap: Gap | None) -> Finding:
+    def _judge(self, case: _Case, run: Run, blind: Blindness | None) -> Finding:
         check, options = case.check, case.options
-        finding = _with_needed_settle(check.judge(run, options), run)
+        finding = check.judge(run, options)
+        if finding.outcome == "unknown" and finding.open_until and "settle" in run.meta.phases:
+            why = finding.summary if finding.looked_at else "the run ended before the cluster had had its time to react"
+            missing = _needed_settle(finding, run, why)
+            return replace(finding, summary=missing.why, missing=missing.key, facts=missing.facts)
+        if finding.outcome == "unknown" and check.judges_hits and (fault := run_validity.first_missed(run)):
+            return replace(finding, summary=f"{finding.summary}; {self._remedy_of_miss(fault)}", missing="fault")
         if finding.outcome == "unknown":
             if finding.missing == "data" and (why := why_side_is_empty(run, options.values.get("site") or "")):
                 return replace(finding, summary=f"nothing to check: {why}")
             return self._explained(finding, case.own)
-        if gap is not None and not (finding.outcome == "violated" and _found_before(gap, finding, check, run, options)):
-            return _unknown(finding, Missing("history", _describe(gap)))
-        missing = self._missing_of_ok(case, finding) if finding.outcome == "ok" else self._missing(case, ok=False)
-        if missing:
-            return _unknown(finding, missing)
+        if blind and not (finding.outcome == "violated" and _found_before(blind, finding, check, run, options)):
+            return _unknown(finding, Gap("history", _describe(blind)))
+        lacking = self._missing_of_ok(case, finding) if finding.outcome == "ok" else self._missing(case, ok=False)
+        if lacking:
+            return _unknown(finding, lacking)
         if finding.outcome == "ok":
             return self._with_chances(case, finding)
         application = case.subject.application
@@ -229,7 +227,7 @@ class Grounds:
         events = self._observations[cluster].events
         return EVENT_SPOOLING.select(events, kinds) if kinds else events
 
-    def _first_gap(self, case: _Case, clusters: Iterable[str]) -> Gap | None:
+    def _first_gap(self, case: _Case, clusters: Iterable[str]) -> Blindness | None:
         kinds, time = case.kinds, case.check.needs.time
         if kinds is None:
             return None
@@ -248,21 +246,21 @@ class Grounds:
             return replace(finding, summary=why, missing="client")
         if not own or finding.looked_at:
             broken = self._broken_client(own)
-            return replace(finding, summary=broken.why, missing=broken.ground) if broken else finding
+            return replace(finding, summary=broken.why, missing=broken.key) if broken else finding
         missing = _NO_START if self.false_start else self._broken_client(own)
         missing = missing or next(filter(None, map(self._never_answered, own)), None)
         missing = missing or self._idle_client(own, each_kind=True)
-        return replace(finding, summary=missing.why, missing=missing.ground) if missing else finding
+        return replace(finding, summary=missing.why, missing=missing.key) if missing else finding
 
     # ── the grounds of checks ────────────────────────────────────────────────────────────────────────────────
 
-    def _missing(self, case: _Case, *, ok: bool) -> Missing | None:
+    def _missing(self, case: _Case, *, ok: bool) -> Gap | None:
         """Returns a ground that a violation may lack too. A broken promise of the cluster needs no fault or pod."""
         needs, application = case.check.needs, case.subject.application
         if self.false_start and needs.faults and (ok or case.is_of_pods or needs.time == "end"):
             return _NO_START
         if needs.time == "end" and not self._recorded.meta.complete:
-            return Missing("end", "the run did not reach its end")
+            return Gap("end", "the run did not reach its end")
         no_client = self._broken_client(case.own) or self._gap_in_operations(case, ok=ok)
         if application and needs.requests and needs.answers:
             no_client = no_client or self._never_answered(case.options["workload"])
@@ -272,18 +270,20 @@ class Grounds:
             return self.missed_entry
         return self._unreal(case)
 
-    def _missing_of_ok(self, case: _Case, finding: Finding) -> Missing | None:
+    def _missing_of_ok(self, case: _Case, finding: Finding) -> Gap | None:
         if not finding.looked_at:
-            return Missing("data", "there was nothing to look at")
+            return Gap("data", "there was nothing to look at")
         needs, application = case.check.needs, case.subject.application
         if missing := self._missing(case, ok=True):
+            return missing
+        if needs.faults and self._missed is None and (missing := fairness.healed_at_once(self._recorded)):
             return missing
         judges_data = not needs.requests
         if application is None:
             idle = self._idle_client(case.own, each_kind=judges_data)
             return idle or self._without_data(case.own if judges_data else ())
         unfair = fairness.unfair_to(self._recorded, application, judges_data=judges_data, wants_answers=needs.answers)
-        if unfair and unfair.ground == "touch" and needs.requests:  # the same mistake, with a better remedy
+        if unfair and unfair.key == "touch" and needs.requests:  # the same mistake, with a better remedy
             unfair = self.cuts.missing(application, case.options["site"]) or unfair
         return (
             self._idle_client(case.own, each_kind=judges_data)
@@ -300,21 +300,15 @@ class Grounds:
             found = self._chances_of_requests(case)
         if found is None:
             return finding
-        if found.missing:
-            return _unknown(finding, found.missing)
-        if found.gap:
-            self.unrisked.append(found.gap)
-        return replace(finding, chances=found.number)
+        return _unknown(finding, found.gap) if found.gap else replace(finding, chances=found.number)
 
     def _chances_of_requests(self, case: _Case) -> Chances | None:
         application, site = case.subject.application, case.options["site"]
         found = chances.of_requests(self._recorded, application, case.options)
-        if application is None or (found is not None and found.missing):
+        if application is None or (found is not None and found.gap):
             return found
-        if missing := self.cuts.missing(application, site):
-            return Chances(0, missing)
-        self.unrisked += self.cuts.gaps(site)
-        return found
+        missing = self.cuts.missing(application, site)
+        return Chances(0, missing) if missing else found
 
     def _chances_of_data(self, case: _Case, finding: Finding) -> Chances | None:
         exposure = self._exposure_of_hosts if case.subject.about == "added" else self.exposure(case.subject.application)
@@ -325,11 +319,10 @@ class Grounds:
         if missing := exposure.missing_pods(needs.pods_read):
             return Chances(0, missing)
         found = exposure.chances(operations, needs)
-        if found is None or not found.missing:
-            self.unrisked += exposure.gaps(operations, compares_pods=bool(needs.pods_read))
-        return found
+        missing = (found and found.gap) or next(exposure.gaps(operations), None)
+        return Chances(0, missing) if missing else found
 
-    def _unreal(self, case: _Case) -> Missing | None:
+    def _unreal(self, case: _Case) -> Gap | None:
         needs, application = case.check.needs, case.subject.application
         if case.is_of_pods and self._stand_ins:
             scope = scope_of(application) if application else self.subjects.scope(needs.pods or PodChoice())
@@ -337,24 +330,24 @@ class Grounds:
                 return missing
         return self._unenforced if case.is_of_pods or needs.policies else None
 
-    def _stand_in(self, scope: Scope) -> Missing | None:
+    def _stand_in(self, scope: Scope) -> Gap | None:
         """Returns the first stand-in in these pods that the scenario has not accepted."""
         found = among(self._stand_ins, scope)
         self._consulted.update(dict.fromkeys(each.sentence for each in found))
         for each in (each for each in found if not each.accepted):
             remedy = f"if that is good enough, write `standIns: [{each.images[0]}]` in the scenario"
-            return Missing("real", f"{each.sentence}; {remedy}", each.images[0])
+            return gap("real", f"{each.sentence}; {remedy}", image=each.images[0])
         return None
 
-    def _without_data(self, workloads: Iterable[str]) -> Missing | None:
+    def _without_data(self, workloads: Iterable[str]) -> Gap | None:
         sentences = (own_clients.never_read_back(self._recorded, each) for each in workloads)
-        return next((Missing("data", why) for why in sentences if why), None)
+        return next((Gap("data", why) for why in sentences if why), None)
 
-    def _broken_client(self, workloads: Iterable[str]) -> Missing | None:
+    def _broken_client(self, workloads: Iterable[str]) -> Gap | None:
         problems = (own_clients.report_of(self._recorded, each).get("problem") for each in workloads)
-        return next((Missing("client", why) for why in problems if why), None)
+        return next((Gap("client", why) for why in problems if why), None)
 
-    def _gap_in_operations(self, case: _Case, *, ok: bool) -> Missing | None:
+    def _gap_in_operations(self, case: _Case, *, ok: bool) -> Gap | None:
         run, needs, why = self._recorded, case.check.needs, ""
         if ok and "operations" in case.check.looks_at:
             only = case.options.values.get("workload") or ""
@@ -362,19 +355,19 @@ class Grounds:
         # A user's check may take a part of the final state for the whole, and then see a loss or miss one.
         for each in case.own if needs.any_workload else ():
             why = why or own_clients.unanswered_at_last(run, each)
-        return Missing("client", why) if why else None
+        return Gap("client", why) if why else None
 
-    def _idle_client(self, workloads: Iterable[str], *, each_kind: bool) -> Missing | None:
+    def _idle_client(self, workloads: Iterable[str], *, each_kind: bool) -> Gap | None:
         sentences = (own_clients.never_done(self._recorded, each, each_kind=each_kind) for each in workloads)
-        return next((Missing("client", why) for why in sentences if why), None)
+        return next((Gap("client", why) for why in sentences if why), None)
 
-    def _never_answered(self, only: str) -> Missing | None:
+    def _never_answered(self, only: str) -> Gap | None:
         """Returns a ground if a workload failed before the first fault and was never answered. `only` names one."""
         return next((missing for name, missing in self._unanswered.items() if only in ("", name)), None)
 
     @cached_property
-    def _unanswered(self) -> dict[str, Missing]:
-        found: dict[str, Missing] = {}
+    def _unanswered(self) -> dict[str, Gap]:
+        found: dict[str, Gap] = {}
         run = self._recorded
         first = min((fault.since for fault in run.strikes), default=-math.inf)
         answered = {workload_of(o) for o in run.operations if o.outcome == "ok" and o.mode != FINAL_MODE}
@@ -382,12 +375,12 @@ class Grounds:
             name, of_pods = workload_of(o), o.asks_service or o.workload in run.meta.own_clients
             if of_pods and o.error and o.start < first - IN_FLIGHT and name not in answered and name not in found:
                 text = f"the workload {name} was never answered, not even before the first fault ({o.error})"
-                found[name] = Missing("start", f"{COULD_NOT_START}: {text}{own_clients.unasked_kinds(run, name)}")
+                found[name] = Gap("start", f"{COULD_NOT_START}: {text}{own_clients.unasked_kinds(run, name)}")
         return found
 
     # ── the grounds of conditions ────────────────────────────────────────────────────────────────────────────
 
-    def _missing_of_condition(self, moment: TimelineEvent) -> Missing | None:
+    def _missing_of_condition(self, moment: TimelineEvent) -> Gap | None:
         of_operations = moment.about == "operations"
         if moment.outcome == "violated" and _is_condition(moment):
             if self.false_start:
@@ -395,16 +388,18 @@ class Grounds:
             if of_operations and (missing := self._never_answered(moment.condition.name if moment.condition else "")):
                 return missing
             if self._missed is not None and self._missed.since <= moment.time:
-                return Missing("fault", run_validity.missed_entry(self._recorded))
-        if gap := self._gap_during(moment):
-            return Missing("history", _describe(gap))
+                return Gap("fault", run_validity.missed_entry(self._recorded))
+        if blind := self._gap_during(moment):
+            return Gap("history", _describe(blind))
+        if missing := passed_too_soon(self._recorded, moment):
+            return missing
         if of_operations and (missing := self._broken_client(self._recorded.meta.own_clients)):
             return missing
         if not (moment.about in OF_PODS or (of_operations and self.subjects.of_event(moment).application)):
             return None
         return (self._stand_in(self.subjects.scope_of_event(moment)) if self._stand_ins else None) or self._unenforced
 
-    def _gap_during(self, moment: TimelineEvent) -> Gap | None:
+    def _gap_during(self, moment: TimelineEvent) -> Blindness | None:
         if not moment.in_vain:
             return None
         # What was awaited in vain is settled by the state at the end, but "never" needs the whole time.
@@ -427,26 +422,33 @@ class Grounds:
         return next((f"{moment.place}: {moment.text}" for moment in early if moment.outcome == "violated"), "")
 
     @cached_property
-    def missed_entry(self) -> Missing | None:
+    def missed_entry(self) -> Gap | None:
         """The first entry of the timeline that hit nothing. For a cut, it says where the clients belong."""
         if (fault := run_validity.first_missed(self._recorded)) is None:
             return None
-        remedy = self.cuts.remedy(fault) or (HEALED_AT_ONCE if fault.healed_at_once else "")
-        return Missing("fault", "; ".join(filter(None, (run_validity.missed_entry(self._recorded), remedy))))
+        return Gap("fault", f"{run_validity.missed_entry(self._recorded)}; {self._remedy_of_miss(fault)}")
+
+    def _remedy_of_miss(self, fault: InjectedFault) -> str:
+        if remedy := self.cuts.remedy(fault):
+            return remedy
+        if fault.healed_at_once:
+            return fairness.HEALED_AT_ONCE
+        return "correct this entry" if fault.error else "aim it at what is in use, or let it last longer"
 
     @cached_property
     def mechanisms(self) -> Mechanisms:
         return Mechanisms(self._recorded)
 
     @cached_property
-    def unjudged_clients(self) -> Missing | None:
+    def unjudged_clients(self) -> Gap | None:
         """The missing start of a workload that was never answered, if no check or condition says that this is meant."""
         return next((missing for name, missing in self._unanswered.items() if not self._is_judged(name)), None)
 
-    def with_uncounted_failures(self, workloads: Sequence[str]) -> list[str]:
-        """Returns those of the workloads whose requests to Services failed, and no check or condition counts that."""
-        failed = {workload_of(o) for o in self._recorded.operations if o.asks_service and o.outcome == "fail"}
-        return [name for name in dict.fromkeys(workloads) if name in failed and not self._is_judged(name)]
+    @property
+    def with_uncounted_failures(self) -> list[str]:
+        """The workloads whose requests to Services failed, although no check or condition counts that."""
+        failed = (workload_of(o) for o in self._recorded.operations if o.asks_service and o.outcome == "fail")
+        return [name for name in dict.fromkeys(failed) if not self._is_judged(name)]
 
     def _is_judged(self, workload: str) -> bool:
         """Returns whether a check counts the workload's failures, or a condition on operations asks for them."""
@@ -496,22 +498,14 @@ class Grounds:
         ]
 
     @cached_property
-    def _unenforced(self) -> Missing | None:
-        return Missing("real", why) if (why := unenforced(self._recorded)) else None
+    def _unenforced(self) -> Gap | None:
+        return Gap("real", why) if (why := unenforced(self._recorded)) else None
 
 
-def _with_needed_settle(finding: Finding, run: Run) -> Finding:
-    """Returns a finding that names the `settle` with which its check could have judged everything."""
-    if not finding.open_until or finding.outcome == "violated" or "settle" not in run.meta.phases:
-        return finding
+def _needed_settle(finding: Finding, run: Run, why: str) -> Gap:
     healed, _ = run.meta.phases["settle"]
     seconds = math.floor(max(finding.open_until) - healed) + 1
-    if finding.outcome == "ok":
-        return replace(finding, gaps=(*finding.gaps, gaps.gap("run-too-short", check=finding.check, seconds=seconds)))
-    if finding.looked_at:
-        return finding
-    summary = f"nothing to check: the run ended before the cluster had had its time to react; set `settle: {seconds}s`"
-    return replace(finding, summary=summary)
+    return gap("run-too-short", f"{why}; set `settle: {seconds}s`", seconds=seconds)
 
 
 def _asks_for_failures(condition: AskedCondition) -> bool:
@@ -529,7 +523,7 @@ def _is_condition(moment: TimelineEvent) -> bool:
     return bool(moment.place)
 
 
-def _found_before(gap: Gap, finding: Finding, check: Check, run: Run, options: Options) -> bool:
+def _found_before(gap: Blindness, finding: Finding, check: Check, run: Run, options: Options) -> bool:
     """Returns whether the check finds one of the same violations in the part of the run before the gap."""
 
     def until_gap(events: Sequence[ObjectEvent]) -> Sequence[ObjectEvent]:
@@ -548,12 +542,12 @@ def _found_before(gap: Gap, finding: Finding, check: Check, run: Run, options: O
     return early.outcome == "violated" and (early.because or [early.summary])[0] in (*finding.because, finding.summary)
 
 
-def _describe(gap: Gap) -> str:
+def _describe(gap: Blindness) -> str:
     until = "the end" if gap.until == math.inf else f"{gap.until:.1f} s"
     return f"the observer had a gap in its view of {gap.kind} objects from {gap.since:.1f} s to {until} ({gap.why})"
 
 
-def _unknown(finding: Finding, missing: Missing) -> Finding:
+def _unknown(finding: Finding, missing: Gap) -> Finding:
     because = (f"without regard to that, it would be {finding.outcome}: {finding.summary}", *finding.because)
     unknown = replace(finding, outcome="unknown", summary=missing.why, because=because, evidence={})
-    return replace(unknown, missing=missing.ground, stand_in=missing.stand_in)
+    return replace(unknown, missing=missing.key, stand_in=missing.facts.get("image", ""), facts=missing.facts)

@@ -1,16 +1,10 @@
-"""Finds the limits on requests that were kept for another reason than that the subject withstood the faults.
-
-A cut of 3 s in a run of 50 s may fail every request, and still leave 90 % of all requests answered. A limit may also be
-one that no run can break, or rest on a handful of requests. And clients with a long timeout may all get
-their answers, but only after the healing.
-"""
+"""Finds the limits on requests that were kept only because the run saw too little."""
 
 import math
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
 
-from capstan.checkers.checker import Check, Finding
-from capstan.checkers.clients.availability import share_answered_at_last
+from capstan.checkers.checker import Finding
+from capstan.checkers.clients.availability import of_these_clients
+from capstan.checkers.clients.requests import due_within, interrupted, longest_silence, requests_of
 from capstan.checkers.fault_windows import counted_windows
 from capstan.checkers.options import Options
 from capstan.checkers.validity.gaps import Gap, gap
@@ -22,46 +16,28 @@ _FEWEST = 5
 _OF_FAULTS = ("fault", "partition")
 
 
-def gaps(run: Run, check: Check, options: Options, finding: Finding, availability: Sequence[Options]) -> Iterator[Gap]:
-    """Yields the gaps of an ok. `availability` has the options of all the scenario's checks of that name."""
-    if check.needs.requests == "all" and _cannot_fail(run, options):
-        yield gap("limit-cannot-fail", check=finding.check)
-    if options["during"] in _OF_FAULTS:
-        if finding.looked_at < _FEWEST:
-            yield gap("few-requests", check=finding.check, requests=counted(finding.looked_at, "request"))
-        return
-    if not run.strikes or check.needs.effect:
-        return
-    if check.needs.requests == "all" and any(_bounds_the_outage(run, other, options) for other in availability):
-        return
-    of_faults = replace(options, values={**options.values, "during": "fault"})
-    during = check.judge(run, of_faults)
-    if during.outcome == "violated" and during.looked_at >= _FEWEST:
-        is_waiting = check.needs.requests == "all" and _kept_by_waiting(run, of_faults, during)
-        yield gap("limit-kept-by-waiting" if is_waiting else "limit-diluted", check=finding.check)
+def gap_of(run: Run, options: Options, finding: Finding) -> Gap | None:
+    """Returns the gap of an ok of `availability` or `latency`, if it has one."""
+    if options["during"] in _OF_FAULTS and finding.looked_at < _FEWEST:
+        why = f"it rests on only {counted(finding.looked_at, 'request')}, and needs {_FEWEST}"
+        return Gap("few-requests", f"{why}; raise the workload's `rate`")
+    if (within := options.values.get("within")) is None or finding.figures.get("answered", 1) == 1:
+        return None
+    return _unfinished_silence(run, options, within)
 
 
-def _kept_by_waiting(run: Run, options: Options, during: Finding) -> bool:
-    """Returns whether the answers that came after the faults would keep `atLeast` without any calm time."""
-    least = options["atLeast"]
-    return least is not None and during.figures["answered"] < least <= share_answered_at_last(run, options)
-
-
-def _cannot_fail(run: Run, options: Options) -> bool:
-    if options["atLeast"] or (options["atMost"] is not None and options["atMost"] < 1):
-        return False
-    return not _limits_silence(run, options)
-
-
-def _limits_silence(run: Run, options: Options) -> bool:
-    """Returns whether `within` is shorter than the time that counts, which no silence can outlast."""
+def _unfinished_silence(run: Run, options: Options, within: float) -> Gap | None:
+    """A silence that lasts until the count ends may have gone on for any time."""
     windows = counted_windows(run, options["during"])
-    longest = max((min(until, run.meta.seconds) - max(since, 0.0) for since, until in windows), default=math.inf)
-    return options["within"] is not None and options["within"] < longest
-
-
-def _bounds_the_outage(run: Run, other: Options, options: Options) -> bool:
-    """Returns whether `other` says what the same clients may suffer during the faults."""
-    if any(other[name] not in ("", options[name]) for name in ("workload", "site", "kind", "mode")):
-        return False
-    return other["during"] in _OF_FAULTS or _limits_silence(run, other)
+    matching = [each for each in requests_of(run.operations, interrupted(run)) if of_these_clients(run, each, options)]
+    silence = longest_silence(run, matching, windows)
+    last = max(each.due for each in due_within(matching, windows))
+    if not silence.since < last < silence.since + silence.seconds + 1e-9:
+        return None
+    why = f"no answer had come for {silence} when the {{}} ended, which is before the limit of {within:g} s"
+    seconds = math.floor(within) + 1
+    if options["during"] not in _OF_FAULTS:
+        return gap("run-too-short", f"{why.format('run')}; set `settle: {seconds}s`", seconds=seconds)
+    if any(until - since > within for since, until in windows):
+        return None  # the scenario has asked only for the time of the faults
+    return gap("fault-too-short", f"{why.format('fault')}; let it last for {seconds} s", seconds=seconds)

@@ -26,13 +26,16 @@ def near_misses(
     run: Run, application: Application, faults: Sequence[InjectedFault], operations: Sequence[Operation]
 ) -> Iterator[Gap]:
     """The `faults` have struck the application, whose `operations` a check has judged."""
+    for fault in (fault for fault in faults if not fault.may_miss):
+        if answer_of_the_dead(run, application, fault, operations):
+            why = f"the client answered `ok` while `{fault.name}` kept every pod down"
+            yield gap("client", f"{why}; let it answer only what a pod has answered", fault=fault.name)
+    servers = [spared_server(application, fault) for fault in faults]
+    if servers and all(servers):
+        why = f"`{faults[0].name}` left the container {servers[0]} alone; aim it at that container"
+        yield gap("weak-fault", why, fault=faults[0].name, container=servers[0])
     cuts = [fault for fault in faults if fault.did("unsynced lost")]
     yield from _quiet_cuts(application, cuts, list(filter(is_acknowledged_write, operations)))
-    for fault in (fault for fault in faults if not fault.may_miss):
-        if server := spared_server(application, fault):
-            yield gap("only-sidecar-hit", fault=fault.name, container=server)
-        if answer_of_the_dead(run, application, fault, operations):
-            yield gap("answered-while-down", fault=fault.name)
 
 
 def _quiet_cuts(application: Application, cuts: Sequence[InjectedFault], writes: Sequence[Operation]) -> Iterator[Gap]:
@@ -44,7 +47,8 @@ def _quiet_cuts(application: Application, cuts: Sequence[InjectedFault], writes:
     for moment in moments:
         pauses += [moment - write.end for write in writes if write.end <= moment + _DYING]
     if pauses and min(pauses) > _QUIET:
-        yield gap("quiet-before-cut", seconds=f"{min(pauses):.1f}")
+        why = f"nothing was at risk: no write was acknowledged in the {min(pauses):.1f} s before a power cut"
+        yield Gap("risk", f"{why}; raise the workload's `rate`, and let it write until the cut")
 
 
 def answer_of_the_dead(

@@ -5,7 +5,7 @@ that is on no side counts for the side of each pod that it asked, if its data is
 """
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from capstan.checkers.application import Application, without_addons
 from capstan.checkers.clients.final_readers import some_names
@@ -19,7 +19,7 @@ from capstan.checkers.fault_windows import (
     side_index,
     side_name,
 )
-from capstan.checkers.validity.gaps import Gap, gap
+from capstan.checkers.validity.gaps import Gap
 from capstan.history.effects import Names
 from capstan.history.members import cluster_of_client
 from capstan.history.record import Operation
@@ -32,21 +32,26 @@ WITHOUT_MACHINE = "which names no machine; write `machine of ...` to cut off the
 
 @dataclass(frozen=True, slots=True)
 class Sides:
-    """The sides of one partition that had clients, and those that lacked them."""
+    """The sides of one partition that had clients, and those that lacked them.
+
+    They `are_chosen` if the scenario has placed every client with `at`."""
 
     served: tuple[Names, ...]
     unserved: tuple[Names, ...]
+    are_chosen: bool = False
 
     @property
-    def gaps(self) -> tuple[Gap, ...]:
-        if not self.unserved:
-            return ()
-        where = f"on the side of {listed_sides(self.unserved)}" if self.served else "on any of its sides"
-        return (gap("side-without-clients", where=where),)
+    def gap(self) -> Gap | None:
+        if not self.unserved or self.are_chosen:
+            return None
+        return Gap("cut-not-met", f"{self.sentence}; write `at: every side`")
 
     @property
     def sentence(self) -> str:
-        return str(self.gaps[0]) if self.unserved else f"the partition had clients at {listed_sides(self.served)}"
+        if not self.unserved:
+            return f"the partition had clients at {listed_sides(self.served)}"
+        where = f"on the side of {listed_sides(self.unserved)}" if self.served else "on any of its sides"
+        return f"the partition had no clients {where}"
 
 
 def sides_of(run: Run, application: Application | None, *, judges_data: bool) -> Sides | None:
@@ -66,7 +71,7 @@ def sides_of(run: Run, application: Application | None, *, judges_data: bool) ->
             sides = _of_application(run, cut, during, without_addons(application), judges_data)
         if sides is not None and not sides.unserved:
             return sides
-        first = first or sides
+        first = first or (sides and replace(sides, are_chosen=all(o.site for o in during)))
     return first
 
 
@@ -148,7 +153,7 @@ def _of_application(
 
 
 def _for_requests(served: tuple[Names, ...], unserved: Sequence[Names], clients: Sequence[Operation]) -> Sides | None:
-    """Clients without `at` are meant to be on one side, and `at` can put none on a side of pods."""
+    """A cut has dealt out the clients without `at` as far as they go, and `at` can put none on a side of pods."""
     has_at = any(o.site for o in clients)
     lacking = tuple(side for side in unserved if has_at and not side[0].startswith(POD))
     return Sides(served, lacking) if served or lacking else None

@@ -24,7 +24,7 @@ from capstan.checkers.application import (
     touch_of,
     without_addons,
 )
-from capstan.checkers.checker import Chances, Missing, Needs, Risk, Stake
+from capstan.checkers.checker import Chances, Needs, Risk, Stake
 from capstan.checkers.clients.acknowledged import is_acknowledged_write
 from capstan.checkers.clients.final_readers import some_names
 from capstan.checkers.clients.requests import workload_of
@@ -94,7 +94,7 @@ class Exposure:
                 # The hazard that came closest has the remedy that is the least work.
                 closest = [at for at, why in enumerate(reasons) if why != "fault-on-idle-pods"] or [0]
                 why = self._explain(self.hazards[closest[-1]], reasons[closest[-1]], workload)
-                return Chances(0, Missing("risk", why))
+                return Chances(0, Gap("risk", why))
         hazards = [hazard for hazard in self.hazards if not self._struck_only_unused(hazard)]
         if not hazards:
             return None
@@ -105,22 +105,19 @@ class Exposure:
         return across or Chances(sum(o.outcome == "ok" and o.end > hazards[0].since for o in operations))
 
     def _across_cuts(self, operations: Sequence[Operation]) -> Chances | None:
-        """Returns None unless each hazard was a partition with clients on several sides.
-
-        Workloads that each stay on one side may be meant to have their own keys, whose writes the healing can lose."""
+        """Returns None unless each hazard was a partition with clients on several sides."""
         counts = [reads_across(self._run, fault, operations) for fault in self._struck]
         if None in counts or len(counts) < len(self.hazards):
             return None
         if number := sum(filter(None, counts)):
             return Chances(number)
-        lack = gap("no-read-across-cut", fault=self._struck[0].name)
-        if not any(divides_a_workload(self._run, cut, operations) for cut in self._struck):
-            return Chances(0, gap=lack)
-        remedy = "give the workload few `keys`, or a higher `rate`"
-        return Chances(0, Missing("risk", f"nothing was at risk: {lack}; {remedy}"))
+        why = f"during `{self._struck[0].name}` no client read a key that another side had tried to write"
+        is_divided = any(divides_a_workload(self._run, cut, operations) for cut in self._struck)
+        remedy = "give the workload few `keys`, or a higher `rate`" if is_divided else "share the keys with `keysOf`"
+        return Chances(0, Gap("cut-not-met", f"{why}; {remedy}"))
 
-    def missing_pods(self, least: int) -> Missing | None:
-        """Returns a ground if the final reads have reached fewer pods than a check wants to compare."""
+    def missing_pods(self, least: int) -> Gap | None:
+        """Returns a gap if the final reads have reached fewer pods than a check wants to compare."""
         if self._of_hosts:
             return self._missing_hosts(least)
         read = self._read_at_last
@@ -128,15 +125,15 @@ class Exposure:
             return None
         reached = f"reached only {_pods(read)}" if read else "were not seen to reach any pod"
         text = f"the final reads {reached}, and the check needs {least} pods to compare"
-        return Missing("risk", f"{text}; let CAPSTAN_CLIENT choose the replica that a client asks")
+        return Gap("risk", f"{text}; let CAPSTAN_CLIENT choose the replica that a client asks")
 
-    def _missing_hosts(self, least: int) -> Missing | None:
+    def _missing_hosts(self, least: int) -> Gap | None:
         reports = (report_of(self._run, workload) for workload in self._run.meta.called_hosts)
         read = sorted({host for report in reports for host in report.get("finalHosts", {}).values()})
         if not read or len(read) >= least:
             return None
         text = f"only {some_names(read)} answered the final reads, and the check needs {least} hosts to compare"
-        return Missing("risk", f"{text}; let every host answer reads, or write `pods: {len(read)}`")
+        return Gap("risk", f"{text}; let every host answer reads, or write `pods: {len(read)}`")
 
     def _idleness(self, hazard: Hazard, span: _Span, stake: Stake) -> Idleness | None:
         if self._struck_only_unused(hazard):
@@ -192,19 +189,18 @@ class Exposure:
                 remedy += ", or use the workload append, which shows the fate of every write"
         return f"nothing was at risk: {text}; {remedy}"
 
-    # ── what a verdict says ──────────────────────────────────────────────────────────────────────────────────
-
-    def gaps(self, operations: Iterable[Operation], *, compares_pods: bool) -> Iterator[Gap]:
+    def gaps(self, operations: Iterable[Operation]) -> Iterator[Gap]:
         """Yields each thing that the ok of a check of these operations seems to cover, and does not."""
         if self._application is None:
             return
         yield from near_misses(self._run, self._application, self._struck, list(operations))
-        if compares_pods and len(self._read_at_last) == 1:
-            yield gap("one-replica-read", pod=_pods(self._read_at_last))
         last_end = max((hazard.until for hazard in self.hazards if hazard.ends), default=-math.inf)
         for fault in self._struck:
             if fault.did(*_HARMING_FILES) and not fault.may_miss and fault.since > last_end:
-                yield gap("no-restart", fault=fault.name)
+                why = f"no restart followed `{fault.name}`, so the answers may have come from memory"
+                yield gap("no-restart", f"{why}; `kill` the pods after it", fault=fault.name)
+
+    # ── what a verdict says ──────────────────────────────────────────────────────────────────────────────────
 
     def risk(self) -> Risk | None:
         """Returns what was at risk, or None if nothing struck the subject or it had no clients."""

@@ -19,14 +19,14 @@ from fnmatch import fnmatchcase
 from functools import cached_property
 from typing import Literal, NamedTuple
 
-from capstan.checkers.application import Application, changes_reaching_pods, touch_of
-from capstan.checkers.checker import Missing
+from capstan.checkers.application import Application
 from capstan.checkers.clients.final_readers import some_names
 from capstan.checkers.clients.requests import workload_of
 from capstan.checkers.fault_windows import cuts_of, fault_end, hitting, is_on_side, overlaps
 from capstan.checkers.inventory import SeenPod
 from capstan.checkers.validity.chances import span_of
-from capstan.checkers.validity.gaps import Gap, gap
+from capstan.checkers.validity.fairness import HEALED_AT_ONCE
+from capstan.checkers.validity.gaps import Gap, GapKey, gap
 from capstan.checkers.validity.partition_sides import asks_pods, side_of_client
 from capstan.checkers.validity.subjects import Subjects
 from capstan.history.members import cluster_of_client
@@ -38,7 +38,6 @@ from cluster.faults.rules import OUTSIDE, POD
 Meeting = Literal["met", "control plane", "too brief", "no request", "on no side", "on one side", "uncounted"]
 """How the requests stood to a cut. The last three say where their clients were when none could have met it. With
 "uncounted", only those had to cross it whose sites no check counts."""
-HEALED_AT_ONCE = "it was healed at once; give it `for` and `blocking: true`, or `wait` before the `heal`"
 _REMEDIES: dict[Meeting, str] = {
     "too brief": HEALED_AT_ONCE,
     "no request": "no client asked while it lasted; let it last longer, or raise the workload's `rate`",
@@ -55,6 +54,7 @@ _REMEDIES: dict[Meeting, str] = {
         "node of these pods, or add a check whose `site` is the other side"
     ),
 }
+_KEYS: dict[Meeting, GapKey] = {"too brief": "weak-fault", "no request": "few-requests"}
 
 
 class _End(NamedTuple):
@@ -88,30 +88,23 @@ class Cuts:
         self._subjects = subjects
         self._sites = sites
 
-    def missing(self, application: Application, site: str) -> Missing | None:
-        """Returns a ground if no request could have met a cut, and nothing else has tested the application."""
+    def missing(self, application: Application, site: str) -> Gap | None:
+        """Returns a gap if no request could have met any cut of one entry. A drawn one may miss beside others."""
         unmet = self._unmet(site)
-        if not unmet or len(unmet) < len(self._cuts) or self._has_other_tests(application):
-            return None
-        return Missing("risk", f"no request could have met `{unmet[0].fault.name}`: {unmet[0].remedy(application)}")
+        missed = {cut.fault.id for cut in unmet}
+        met = {cut.fault.place for cut in self._cuts if cut.fault.id not in missed}
+        has_others = any(fault.id not in missed for fault in hitting(self._run))
+        for cut in unmet:
+            if cut.fault.place not in met and not (cut.fault.may_miss and has_others):
+                why = f"no request could have met `{cut.fault.name}`: {cut.remedy(application)}"
+                return gap(_KEYS.get(cut.meeting, "cut-not-met"), why, fault=cut.fault.name)
+        return None
 
     def remedy(self, fault: InjectedFault) -> str:
         """Returns why no request could have met this fault and what to do, or "" unless it is such a cut."""
         cuts = self._cuts if self._run.meta.asks_pods else []
         unmet = (cut for cut in cuts if cut.fault.id == fault.id and not cut.has_tested)
         return next((cut.remedy(self._application) for cut in unmet), "")
-
-    def gaps(self, site: str) -> Iterator[Gap]:
-        """Yields a gap for each entry of the timeline none of whose cuts was met, unless it is allowed to miss.
-
-        `fairness.py` has gaps of its own for a fault that was too brief or that no request overlapped."""
-        unmet = self._unmet(site)
-        missed = {cut.fault.id for cut in unmet}
-        met = {cut.fault.place for cut in self._cuts if cut.fault.id not in missed}
-        by_entry = {cut.fault.place: cut for cut in unmet if cut.meeting not in ("too brief", "no request")}
-        for place, cut in by_entry.items():
-            if place not in met and not cut.fault.may_miss:
-                yield gap("cut-not-met", fault=cut.fault.name)
 
     @property
     def only_of_control_plane(self) -> bool:
@@ -135,13 +128,6 @@ class Cuts:
     def _is_at(self, client: Operation, cut: InjectedFault, sites: set[str]) -> bool:
         in_cut = replace(client, start=cut.since)
         return any(fnmatchcase(client.site, site) or is_on_side(self._run, in_cut, site) for site in sites)
-
-    def _has_other_tests(self, application: Application) -> bool:
-        cuts = {cut.fault.id for cut in self._cuts}
-        others = (fault for fault in hitting(self._run) if fault.id not in cuts)
-        if any(touch_of(self._run, application, fault) for fault in others):
-            return True
-        return bool(changes_reaching_pods(self._run, application))
 
     @cached_property
     def _cuts(self) -> list[_Cut]:

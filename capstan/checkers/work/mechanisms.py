@@ -5,9 +5,8 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
 
-from capstan.checkers.checker import Missing
 from capstan.checkers.failover.lost_hosts import timing_of
-from capstan.checkers.validity.gaps import Gap, gap
+from capstan.checkers.validity.gaps import Detail, Gap
 from capstan.checkers.work import cluster, hub, scheduler, store, timers
 from capstan.checkers.work.aftermath import Aftermath
 from capstan.history.members import of_cluster
@@ -158,8 +157,8 @@ class Mechanisms:
         work = WORK[name]
         return any(map(work.was_done, self._clusters if work.components else [Aftermath(self._run)]))
 
-    def missing(self) -> Missing | None:
-        """Returns a ground if a mechanism that the scenario names under `tests` had no work."""
+    def missing(self) -> Gap | None:
+        """Returns a gap if a mechanism that the scenario names under `tests` had no work."""
         idle = [name for name in self._run.meta.tests if self.is_own(name) and not self.had_work(name)]
         if not idle:
             return None
@@ -169,21 +168,21 @@ class Mechanisms:
             text += f"; {short}"
         busy = [name for name in WORK if self.is_own(name) and self.had_work(name)]
         others = f"name a mechanism that had work: {', '.join(busy)}" if busy else "leave out `tests`"
-        return Missing("work", f"{text}; change the faults, or {others}")
+        return Gap("work", f"{text}; change the faults, or {others}")
 
     def was_cut_short(self, name: str) -> bool:
         """Returns whether a mechanism waits on a timer, and the faults ended before that ran out."""
         return name in timers.WAITS and not any(map(timers.WAITS[name].ran_out, self._clusters))
 
-    def gaps(self) -> Iterator[Gap]:
+    def details(self) -> Iterator[Detail]:
         if foreign := [name for name in self._run.meta.tests if not self.is_own(name)]:
-            yield gap("mechanism-unseen", mechanisms=", ".join(foreign))
+            yield Detail("mechanism-unseen", f"another program had the job of {', '.join(foreign)}")
         named = [name for name in self._run.meta.tests if name in timers.WAITS and self.had_work(name)]
         for name in dict.fromkeys([*named, *self._awaited_in_vain()]):
             if self.is_own(name) and self.was_cut_short(name):
                 wait = timers.WAITS[name]
                 takes = f", which takes up to {math.ceil(wait.seconds(timing_of(self._run)))} s" if wait.seconds else ""
-                yield gap("fault-too-short", mechanism=name, event=wait.event + takes)
+                yield Detail("short-fault", f"the faults ended before {wait.event}{takes}")
 
     def _awaited_in_vain(self) -> Iterator[str]:
         """Yields the mechanisms that an await expects never to act, if no node was lost for as long as they need."""

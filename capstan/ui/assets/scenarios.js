@@ -66,7 +66,6 @@ const Result = ({ run }) => html`
   <p class="outcome">${sign(TONES[run.outcome] || "unknown")} <b>${run.outcome}</b> ${run.reason}</p>
   ${run.survival && html`<${Survival} ...${run.survival} />`}
   ${run.atRisk && html`<p class="side">${run.atRisk}</p>`}
-  ${run.untested?.length > 0 && html`<p class="side tone-unknown">Not tested: ${run.untested.join("; ")}.</p>`}
   ${run.checks?.length > 0 && html`<ul class="list results">${run.checks.map(checkRow)}</ul>`}${run.caveats?.map(empty)}
   <div class="row">${run.outcome === "running" && stopButton(run)}
     ${run.recorded && html`<button class="primary replay" onClick=${() => replay(run)}>Replay on the map</button>${reportLink(run, "report", "Report")}`}
@@ -75,7 +74,7 @@ const Result = ({ run }) => html`
   <${Command} text=${run.command} />`;
 
 const foundRow = (run) => html`<details key=${run.id} class="found">
-  <summary>${sign(TONES[run.outcome] || "unknown")} <b>${run.outcome}</b> ${run.title}${run.untested?.length > 0 && ` (not tested: ${run.untested.join("; ")})`}<small>${run.folder}, ${WHEN.format(run.changed * 1000)}</small></summary>
+  <summary>${sign(TONES[run.outcome] || "unknown")} <b>${run.outcome}</b> ${run.title}<small>${run.folder}, ${WHEN.format(run.changed * 1000)}</small></summary>
   <div class="stack"><${Result} run=${run} /></div></details>`;
 
 // The runs that commands have left in the folder. `more` are too old to be listed.

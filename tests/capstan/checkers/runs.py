@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Any
 
 from capstan.checkers.checker import Finding, Verdict
-from capstan.checkers.registry import ManualCheckRequest, evaluate
+from capstan.checkers.registry import ManualCheckRequest, evaluate, judge_history
 from capstan.history.record import NEVER, Kind, Operation, Outcome
 from capstan.history.run import InjectedFault, Meta, ObjectEvent, Run, StoreWatchEvent
 
@@ -31,6 +31,11 @@ def with_meta(case: Run, **fields: Any) -> Run:
 def run_check(check: str, run: Run, **options: Any) -> Finding:
     """The finding of one check, as `evaluate` returns it."""
     return evaluate(run, [ManualCheckRequest(check, options)]).results[0].finding
+
+
+def run_alone(check: str, run: Run, **options: Any) -> Finding:
+    """The finding of one check, even if the run is too thin for a verdict."""
+    return judge_history(run, ManualCheckRequest(check, options))
 
 
 def op(kind: Kind, value: Any, start: float, end: float, result: Any = None, **more: Any) -> Operation:
@@ -95,6 +100,10 @@ def pod(name: str, revision: int, node: str = "", uid: str = "", **meta: Any) ->
     return obj(
         "Pod", name, revision, meta={"uid": uid or f"uid-{name}", **meta}, spec={"nodeName": node} if node else {}
     )
+
+
+def detail_keys(verdict: Verdict) -> tuple[str, ...]:
+    return tuple(detail.key for detail in verdict.details)
 
 
 def gap_keys(verdict: Verdict) -> tuple[str, ...]:

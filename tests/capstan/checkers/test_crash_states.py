@@ -57,4 +57,4 @@ def test_the_first_line_is_short_and_the_cause_follows():
     ],
 )
 def test_a_green_sweep_says_where_no_write_had_to_be_kept(fields, keys):
-    assert [each.key for each in judged(workloads=["set"], **fields).gaps] == keys
+    assert [each.key for each in judged(workloads=["set"], **fields).details] == keys

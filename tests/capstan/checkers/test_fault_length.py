@@ -1,4 +1,4 @@
-"""A fault that ended before its mechanism could act has not tested it."""
+"""A verdict says if a fault ended before its mechanism could act."""
 
 import pytest
 import yaml
@@ -18,29 +18,21 @@ def cut(seconds, target="worker-1"):
 
 def too_short(verdict):
     assert verdict.outcome == "holds", verdict.reason
-    return [gap.facts["mechanism"] for gap in verdict.gaps if gap.key == "fault-too-short"]
+    return [each.key for each in verdict.details].count("short-fault")
 
 
 @pytest.mark.parametrize(
     ("application", "mechanism", "short", "long"),
     [(AGENT, "toleration-time", 5, 19), (WEB, "toleration-time", 5, 19), (WEB, "node-grace", 1, 3)],
 )
-def test_a_wait_that_has_only_begun_is_a_gap(application, mechanism, short, long):
-    for seconds, expected in ((short, [mechanism]), (long, [])):
+def test_a_wait_that_has_only_begun_is_named(application, mechanism, short, long):
+    for seconds, expected in ((short, 1), (long, 0)):
         given = scenario([application], [cut(seconds)], ["steady-state"], tests=[mechanism])
         assert too_short(play(given, 0)[1]) == expected
 
 
-@pytest.mark.parametrize(
-    ("fault", "expected"),
-    [(cut(0.5), ["node-grace"]), (cut(3.5), []), ({"poweroff": "worker-1", "for": 0.5, "blocking": True}, [])],
-)
-def test_a_daemonset_is_not_tested_by_a_cut_that_goes_unnoticed(fault, expected):
-    assert too_short(play(scenario([AGENT], [fault], ["daemonset-coverage"]), 0)[1]) == expected
-
-
 def test_a_quorum_has_to_be_missed_for_an_election_timeout():
-    for seconds, expected in ((0.1, ["quorums"]), (3, [])):
+    for seconds, expected in ((0.1, 1), (3, 0)):
         timeline = [{"partition": "master-0 | master-1 | master-2", "for": seconds, "blocking": True}]
         given = scenario([WEB], timeline, ["steady-state"], {"masters": 3}, tests=["quorums"])
         assert too_short(play(given, 0)[1]) == expected
@@ -50,7 +42,7 @@ def test_a_quorum_has_to_be_missed_for_an_election_timeout():
 def test_a_control_claims_no_more_than_the_fault_has_shown(named):
     timeline = [{"isolate": "worker-1", "for": "5s"}, NEVER_EVICTED]
     verdict = with_controls(scenario([AGENT], timeline, ["daemonset-coverage"], **named))
-    assert too_short(verdict) == ["toleration-time"]
+    assert too_short(verdict) == 1
     assert "tests only that pods are not evicted at once" in control_lines(verdict)[0]
 
 
@@ -82,7 +74,7 @@ def test_a_mechanism_without_work_names_its_timer(fault, mechanism, said):
 
 def test_an_autoscalers_window_has_to_run_out():
     patches = [{"patch": {"object": "hpa/web", "patch": yaml.safe_load(each)}} for each in (BUSY, IDLE)]
-    for seconds, expected in ((4, ["autoscaler-window"]), (20, [])):
+    for seconds, expected in ((4, 1), (20, 0)):
         timeline = [{"apply": "autoscaler-web.yaml"}, patches[0], {"await": "pods app=web ready >= 5"}, patches[1]]
         text = yaml.safe_dump([*timeline, {"wait": seconds}])
         given = experiment(["deployment-idle.yaml"], "deployment web is rolled out", text, "autoscaler-in-bounds")
@@ -92,7 +84,7 @@ def test_an_autoscalers_window_has_to_run_out():
 def test_a_containers_backoff_has_to_run_out():
     container = {"name": "c", "image": "busybox", "command": ["sh", "-c", "sleep 0.3; exit 1"]}
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "crashing"}, "spec": {"containers": [container]}}
-    for seconds, expected in ((4, ["crash-backoff"]), (20, [])):
+    for seconds, expected in ((4, 1), (20, 0)):
         text = yaml.safe_dump([{"apply": {"object": [pod]}}, {"wait": seconds}])
         more = {"profile": "kubernetes", "duration": seconds}
         given = experiment([], "all nodes are Ready", text, "steady-state", **more)

@@ -1,4 +1,4 @@
-"""Two gaps need no control: a side of a partition without clients, and an `await` that was never false."""
+"""Two things need no control to be seen: a side of a partition without clients, and an `await` that was never false."""
 
 import pytest
 
@@ -23,15 +23,15 @@ settle: 0s
 """
 
 
-def gaps(verdict, key):
+def details(verdict, key):
     assert verdict.outcome == "holds", verdict.reason
-    return [str(gap) for gap in verdict.gaps if gap.key == key]
+    return [each.text for each in verdict.details if each.key == key]
 
 
 @pytest.mark.parametrize(
     ("at", "place", "sides"),
     [
-        ("reads: serializable", "on neither side", "no clients on any of its sides"),
+        ("reads: serializable", "on both sides", "clients at master-0 | master-1 and master-2"),
         ("at: master-1", "on the side of master-1 and master-2", "no clients on the side of master-0"),
         ("at: masters", "on both sides", "clients at master-0 | master-1 and master-2"),
     ],
@@ -40,7 +40,7 @@ def test_a_check_of_the_store_names_the_sides_of_its_clients(at, place, sides):
     _, verdict = play(load(STORE % (at, "linearizable, availability: {during: partition, atLeast: 10%}")), 0)
     sentence = f"the partition had {sides}"
     assert all(sentence in result.finding.because for result in verdict.results)
-    assert gaps(verdict, "side-without-clients") == ([] if at == "at: masters" else [sentence])
+    assert details(verdict, "side-without-clients") == ([sentence] if at == "at: master-1" else [])
     assert f" operations {place} were answered" in verdict.results[1].finding.summary
 
 
@@ -64,7 +64,7 @@ timeline: [wait: 1s, {{partition: "worker-0 | worker-1", for: 2s, blocking: true
 checks: [availability: {{atLeast: 1%}}]
 """
     _, verdict = play(load(NGINX + text), 0)
-    assert gaps(verdict, "side-without-clients") == [f"the partition had {sides}" for sides in expected]
+    assert details(verdict, "side-without-clients") == [f"the partition had {sides}" for sides in expected]
 
 
 def test_an_await_is_a_reaction_only_if_it_was_false_since_the_fault():
@@ -81,8 +81,7 @@ checks: [faults-hit]
 """
     run, verdict = play(load(NGINX + text), 0)
     assert [event.never_false for event in run.moments if event.role == "await"] == [False, False, True, False]
-    (sentence,) = gaps(verdict, "await-never-false")
-    assert sentence.startswith("`deployment nginx ready = 2` was never false")
+    assert (verdict.outcome, verdict.missing) == ("unknown", "await-never-false")
 
 
 @pytest.mark.parametrize(("target", "never_false"), [("leader:store", False), ("follower:store", True)])
@@ -95,4 +94,4 @@ timeline: [kill: "one of {target}", await: store is writable]
 checks: [faults-hit]
 """
     _, verdict = play(load(text), 0)
-    assert bool(gaps(verdict, "await-never-false")) is never_false
+    assert bool(details(verdict, "never-false")) is never_false

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from capstan.report.explanation import explain
-from capstan.report.verdict import untouched
-from tests.capstan.checkers.runs import gap_keys
+from capstan.report.verdict import setting
+from tests.capstan.checkers.runs import detail_keys
 from tests.capstan.controls.playing import load, play
 
 pytestmark = pytest.mark.slow
@@ -52,7 +52,7 @@ def test_a_pod_that_a_fault_made_unready_was_touched(fault, said):
     checks = [{"availability": {"atLeast": "10%"}}]
     given = scenario([AGENT, LOCAL], [fault, {"wait": "4s"}], checks, {"masters": 3}, workload=CLIENTS)
     run, verdict = play(given, 0)
-    assert (verdict.outcome, untouched(verdict)) == ("holds", said)
+    assert (verdict.outcome, " ".join(setting(verdict))) == ("holds", said)
     assert not (said and "It struck pod" in str(explain(run, verdict)))
 
 
@@ -73,7 +73,7 @@ PINNED = workload("DaemonSet", "pinned", nodeSelector={"kubernetes.io/hostname":
 def test_a_check_of_daemonsets_says_that_no_fault_touched_their_nodes(objects, step, outcome, spared):
     _, verdict = play(scenario(objects, [step, {"wait": "1s"}], ["daemonset-coverage", "pods-bounded"]), 0)
     assert verdict.outcome == outcome, verdict.reason
-    assert ("daemonset-untouched" in gap_keys(verdict)) == (bool(spared) and outcome == "holds")
+    assert ("daemonset-untouched" in detail_keys(verdict)) == (bool(spared) and outcome == "holds")
     for result in verdict.results:
         assert ("no fault touched a node" in result.finding.summary) == bool(spared)
         assert spared in result.finding.summary

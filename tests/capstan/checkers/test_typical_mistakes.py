@@ -12,7 +12,19 @@ from capstan.history.run import TimelineEvent
 from capstan.report.brief import brief
 from capstan.report.measured import measured
 from capstan.report.summary import summary
-from tests.capstan.checkers.runs import cut, gap_keys, note, op, run, run_check, strike, with_meta, write
+from tests.capstan.checkers.runs import (
+    cut,
+    detail_keys,
+    gap_keys,
+    note,
+    op,
+    run,
+    run_alone,
+    run_check,
+    strike,
+    with_meta,
+    write,
+)
 from tests.capstan.checkers.validity import test_client_places as places
 from tests.capstan.controls.playing import load, play
 
@@ -25,13 +37,13 @@ def test_an_answer_that_waited_for_the_healing_is_none_during_the_cut():
     assert (finding.outcome, finding.figures["answered"]) == ("violated", 2 / 3)
     assert "1 answer came only when the fault was over" in finding.summary
     assert "2 of 3 requests" in measured(case)[0]
-    assert run_check("availability", case, atLeast="100%").outcome == "ok"
+    assert run_alone("availability", case, atLeast="100%").outcome == "ok"
 
 
 @pytest.mark.parametrize("earlier", [1, 6])
 def test_an_answer_that_is_as_slow_as_usual_may_end_after_the_fault(earlier):
     case = run(operations=[write(1, earlier, earlier + 2), write(1, 9, 11)], strikes=[cut(5, 10)])
-    assert run_check("availability", case, during="fault", atLeast="100%").outcome == "ok"
+    assert run_alone("availability", case, during="fault", atLeast="100%").outcome == "ok"
 
 
 # ── limits ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -39,43 +51,33 @@ def test_an_answer_that_is_as_slow_as_usual_may_end_after_the_fault(earlier):
 
 def outage(until=15):
     """One request a second for 100 s, which fails from 10 s until the cut ends."""
-    writes = [write(1, at, at + 0.01, outcome="fail" if 10 <= at < until else "ok") for at in range(100)]
+    writes = [
+        write(1, at, at + 0.01, site="master-0", outcome="fail" if 10 <= at < until else "ok") for at in range(100)
+    ]
     return run(100, operations=writes, strikes=[cut(10, until)])
 
 
 @pytest.mark.parametrize(
-    ("limits", "expected"),
+    ("until", "limits", "gaps"),
     [
-        ([{"atLeast": "90%"}], ("limit-diluted",)),
-        ([{"atLeast": "90%", "during": "aftermath"}], ("limit-diluted",)),
-        ([{"atLeast": "90%", "within": "200s"}], ("limit-diluted",)),
-        ([{"atLeast": "90%", "within": "6s"}], ()),
-        ([{"atLeast": "90%"}, {"atMost": "0%", "during": "fault"}], ()),
-        ([{"atLeast": "0%"}], ("limit-cannot-fail",)),
-        ([{"atMost": "100%"}], ("limit-cannot-fail",)),
-        ([{"within": "6s", "during": "partition"}], ("limit-cannot-fail",)),
-        ([{"within": "6s"}], ()),
+        (15, {"atLeast": "90%"}, ()),
+        (15, {"atLeast": "0%"}, ()),
+        (15, {"within": "6s"}, ()),
+        (15, {"within": "200s"}, ()),
+        (15, {"within": "6s", "during": "partition"}, ("fault-too-short",)),
+        (100, {"within": "95s"}, ("run-too-short",)),
     ],
 )
-def test_a_limit_that_says_little_is_a_gap(limits, expected):
-    verdict = evaluate(outage(), [ManualCheckRequest("availability", options) for options in limits])
-    assert verdict.outcome == "holds", verdict.reason
-    assert tuple(key for key in gap_keys(verdict) if key.startswith(("limit", "few"))) == expected
+def test_a_silence_counts_as_short_only_if_it_was_seen_to_end(until, limits, gaps):
+    verdict = evaluate(outage(until), [ManualCheckRequest("availability", limits)])
+    assert (verdict.outcome, gap_keys(verdict)) == ("unknown" if gaps else "holds", gaps)
 
 
-@pytest.mark.parametrize(("failed", "key"), [(0, "limit-kept-by-waiting"), (3, "limit-diluted")])
-def test_the_gap_names_a_long_timeout_if_that_alone_keeps_the_limit(failed, key):
-    calm = [write(1, at, at + 0.01) for at in range(100) if not 10 <= at < 15]
-    held = [write(1, at, 15.5, outcome="fail" if at < 10 + failed else "ok") for at in range(10, 15)]
-    case = replace(outage(), operations=(*calm, *held))
-    verdict = evaluate(case, [ManualCheckRequest("availability", {"atLeast": "90%"})])
-    assert [each for each in gap_keys(verdict) if each.startswith("limit")] == [key]
-
-
-def test_the_calm_time_dilutes_a_percentile_too():
-    writes = [write(1, at, at + (0.5 if 10 <= at < 15 else 0.01)) for at in range(100)]
-    check = ManualCheckRequest("latency", {"percentile": 90, "atMost": "100ms"})
-    assert "limit-diluted" in gap_keys(evaluate(replace(outage(), operations=tuple(writes)), [check]))
+def test_a_verdict_that_the_calm_time_has_saved_shows_both_figures():
+    verdict = evaluate(case := outage(), [ManualCheckRequest("availability", {"atLeast": "90%"})])
+    text = brief(case, verdict, Path("report.html"))
+    assert "95.0% of 100 operations in the whole run" in text
+    assert "During the fault, clients got answers to 0 of 5" in text
 
 
 def test_a_share_of_two_requests_is_a_gap():
@@ -83,9 +85,10 @@ def test_a_share_of_two_requests_is_a_gap():
     assert "few-requests" in gap_keys(evaluate(outage(until=12), [check]))
 
 
-def test_clients_of_the_store_without_a_check_of_their_own_are_a_gap():
-    case = run(operations=[write(1, 6, 6.1, workload="register")], strikes=[cut(5, 10)])
-    assert gap_keys(evaluate(case, [ManualCheckRequest("faults-hit")])) == ("answers-unjudged",)
+def test_it_is_said_if_no_check_counts_the_failures():
+    asked = op("read", None, 6, 6.1, 200, key="http/web", workload="web", service="default/web")
+    case = run(operations=[replace(asked, start=1, end=2), replace(asked, outcome="fail")], strikes=[cut(5, 10)])
+    assert "failures-uncounted" in detail_keys(evaluate(case, [ManualCheckRequest("faults-hit")]))
 
 
 # ── leaders ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -139,7 +142,7 @@ LEADER = "{moveLeader: store-0, mayMiss: true}, "
 IDENTITY = "one-running-pod-per-identity"
 EXPERIMENTS = {
     "no eviction yet": (places.experiment(places.cut("isolate: worker-0"), checks=IDENTITY), "fault-too-short"),
-    "no node lost": (places.experiment(places.cut("worker-0 | worker-1"), "worker-0", IDENTITY), "no-pod-replaced"),
+    "no node lost": (places.experiment(places.cut("worker-0 | worker-1"), "worker-0", IDENTITY), "risk"),
     "no election yet": (
         places.store(places.cut("isolate: leader:store", 0.11), checks="one-leader-per-term"),
         "fault-too-short",
@@ -148,8 +151,6 @@ EXPERIMENTS = {
         places.experiment(places.cut("pause: leader:scheduler", 0.2), checks="one-holder-per-lease", masters=3),
         "fault-too-short",
     ),
-    "a bridge": (places.store(LEADER + places.cut("master-0 | master-1"), "keys: 1"), "cut-bridged"),
-    "only a kubelet": (places.experiment(places.cut("isolate: kubelet-0")), "only-kubelet-cut"),
 }
 
 
@@ -160,15 +161,14 @@ def test_a_fault_that_fell_short_is_a_gap_unless_the_scenario_names_its_purpose(
     text, key = EXPERIMENTS[mistake]
     scenario = load(text)
     case, verdict = play(scenario, 0)
-    assert verdict.outcome == "holds", verdict.reason
-    assert key in gap_keys(verdict)
+    assert (verdict.outcome, gap_keys(verdict)) == ("unknown", (key,))
     assert key not in gap_keys(evaluate(with_meta(case, tests=("catching-up",)), scenario.checks))
 
 
 @pytest.mark.slow
 def test_a_cut_that_was_healed_at_once_names_the_remedy():
     verdict = places.verdict_of(places.store('{partition: "leader:store | rest", for: 8s}, heal'))
-    assert (verdict.outcome, gap_keys(verdict)) == ("unknown", ("no-hit", "healed-at-once"))
+    assert (verdict.outcome, gap_keys(verdict)) == ("unknown", ("fault",))
     assert "`blocking: true`" in verdict.reason
 
 
@@ -192,7 +192,7 @@ workload: {type: http, rate: 10, timeout: 200ms, options: {service: web}}
 settle: 0s
 timeline:
 - wait: 1s
-- {partition: "worker-1 | rest", for: 1s, blocking: true}
+- {isolate: worker-1, for: 1s, blocking: true}
 - setImage: {object: deployment/web, image: "nginx:1.27"}
 - await: deployment web is rolled out
 checks: [availability: {during: partition, atLeast: 10%}]

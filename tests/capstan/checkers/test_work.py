@@ -86,11 +86,11 @@ def test_every_entrance_says_which_mechanism_had_no_work(tmp_path, monkeypatch, 
         assert "`tests` names elections, which had no work" in " ".join(capsys.readouterr().out.split())
 
 
-def test_the_work_of_another_program_is_a_gap():
+def test_the_work_of_another_program_is_a_detail():
     scenario = load(FOLLOWER + "tests: [elections]")
     run, _ = play(scenario, 0)
     verdict = evaluate(replace(run, meta=replace(run.meta, engine="etcd")), scenario.checks)
-    assert (verdict.outcome, [gap.key for gap in verdict.gaps]) == ("holds", ["mechanism-unseen"])
+    assert (verdict.outcome, [each.key for each in verdict.details]) == ("holds", ["mechanism-unseen"])
 
 
 def test_the_names_are_written_again():

@@ -146,7 +146,7 @@ def test_a_claim_about_both_sides_needs_clients_on_both():
     assert with_controls(dealt_out).outcome == "holds"
     one_sided = experiment("{type: register, at: master-0}", CUT, f"linearizable, {ANSWERS}", "eventual")
     verdict = with_controls(naming(one_sided, "catching-up"))
-    assert (verdict.outcome, verdict.gaps[0].key) == ("unknown", "side-without-clients")
+    assert (verdict.outcome, verdict.details[0].key) == ("unknown", "side-without-clients")
 
 
 @pytest.mark.slow
@@ -154,5 +154,4 @@ def test_a_failure_after_the_cut_does_not_vouch_for_the_cut():
     """Each side keeps to its own keys, so only the final reads meet a member that has missed a write."""
     apart = "{type: register, name: a, at: master-0}, {type: register, name: b, at: master-1}"
     verdict = with_controls(naming(experiment(apart, CUT, "linearizable", "eventual"), "catching-up"))
-    assert (verdict.outcome, verdict.missing) == ("unknown", "control")
-    assert verdict.gaps[0].key == "no-read-across-cut"
+    assert (verdict.outcome, verdict.missing) == ("unknown", "cut-not-met")

@@ -15,7 +15,7 @@ from capstan.scenario.parse_context import SHIPPED
 from capstan.scenario.reader import read
 from cluster.api.coordination.holding_pods import holding_pods
 from cluster.base.errors import UsageError
-from tests.capstan.checkers.runs import gap_keys
+from tests.capstan.checkers.runs import detail_keys
 
 pytestmark = pytest.mark.slow
 
@@ -228,7 +228,7 @@ def test_a_missing_chart_or_helm_is_named_before_the_run(tmp_path, monkeypatch):
         helm.refuse_impossible(scenario)
 
 
-@pytest.mark.parametrize(("awaits", "untested"), [((), ("pods-unasked",)), (("object note/n has .spec.text",), ())])
-def test_an_operator_counts_as_asked_only_if_something_is_awaited(awaits, untested):
+@pytest.mark.parametrize(("awaits", "details"), [((), ("pods-unasked",)), (("object note/n has .spec.text",), ())])
+def test_an_operator_counts_as_asked_only_if_something_is_awaited(awaits, details):
     timeline = [{"pause": "pod:a", "for": 1}, *writes("b"), *({"await": each} for each in awaits)]
-    assert gap_keys(play([pod("a"), *NOTE], *timeline)[1]) == untested
+    assert detail_keys(play([pod("a"), *NOTE], *timeline)[1]) == details

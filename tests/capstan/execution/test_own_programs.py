@@ -144,7 +144,7 @@ def test_an_ok_needs_its_grounds(scenario):
     assert evaluate(with_answers(replace(run, operations=()), content), content.checks).missing == "data"
     own = replace(run, meta=replace(run.meta, asks_pods=True, own_clients={"register": "register"}))
     verdict = evaluate(own, content.checks)
-    assert (verdict.about, verdict.missing) == ("application", "reach")
+    assert (verdict.about, verdict.missing) == ("application", "client")
     unread = replace(run.operations[0], mode="final", outcome="fail")
     assert evaluate(replace(own, operations=(*run.operations, unread)), content.checks).missing == "client"
 

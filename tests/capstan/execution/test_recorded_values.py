@@ -20,7 +20,7 @@ from capstan.scenario.conditions.condition import parse
 from capstan.scenario.notes import notes
 from cluster.sim import SimWorld
 from nodes.network.datapath.contacts import ContactBook, Way
-from tests.capstan.checkers.runs import gap_keys, obj, read, run, seen, strike
+from tests.capstan.checkers.runs import detail_keys, obj, read, run, seen, strike
 from tests.capstan.workloads.test_http_simulated import play, scenario_of
 
 HEALED = "{pause: 'pod:web', for: 2s}, heal"
@@ -52,7 +52,7 @@ def test_a_remark_is_no_condition_of_the_steady_state(played):
 
 
 def test_a_fault_that_is_healed_at_once_is_no_ground_for_an_ok(played):
-    assert (played[1].outcome, played[1].missing) == ("unknown", "strength")
+    assert (played[1].outcome, played[1].missing) == ("unknown", "weak-fault")
     assert any("heal ends the pause at once" in text for _, text in notes(scenario_of(HEALED)))
     assert not list(notes(scenario_of(HEALED.replace("}", ", blocking: true}"), seconds=3)))
 
@@ -180,4 +180,4 @@ def test_an_address_leads_to_no_pod_once_that_has_lost_it():
 def test_a_fault_beside_the_containers_gives_no_plain_green(entry, missing):
     _, verdict = play(f"{{{entry}, for: 1s}}")
     assert (verdict.outcome, verdict.missing) == ("unknown" if missing else "holds", missing)
-    assert (verdict.subject, gap_keys(verdict)[0]) == ("application web", "no-pod-touched")
+    assert (verdict.subject, detail_keys(verdict)[0]) == ("application web", "no-pod-touched")

@@ -83,7 +83,9 @@ CASES = {
 def test_an_ok_needs_the_consequence_that_could_spoil_it(case):
     *scenario, remedy = CASES[case]
     _, verdict = play(*scenario)
-    assert (verdict.outcome, verdict.missing) == (("unknown", "strength") if remedy else ("holds", "")), verdict.reason
+    assert (verdict.outcome, verdict.missing) == (("unknown", "weak-fault") if remedy else ("holds", "")), (
+        verdict.reason
+    )
     assert remedy in verdict.reason
 
 
@@ -167,7 +169,9 @@ def test_a_drain_is_of_a_node_of_the_application():
 
 @pytest.mark.parametrize(("name", "strikes"), [("pod-cpu-hog", 2), ("pod-delete", 4), ("container-kill", 4)])
 def test_a_serial_experiment_takes_one_pod_after_the_other(name, strikes):
-    run = litmus(name, SEQUENCE="serial", PODS_AFFECTED_PERC=100, TOTAL_CHAOS_DURATION=30, CHAOS_INTERVAL=15)
+    # The duration is that of each pod, except in pod-delete, whose rounds over both pods take 30 s each.
+    seconds = 50 if name == "pod-delete" else 30
+    run = litmus(name, SEQUENCE="serial", PODS_AFFECTED_PERC=100, TOTAL_CHAOS_DURATION=seconds, CHAOS_INTERVAL=15)
     assert [len(fault.targets) for fault in run.strikes] == [1] * strikes
     assert len({fault.targets for fault in run.strikes}) == (4 if name == "pod-delete" else 2)
     assert all(a.until <= b.since and a.since + 15 <= b.since for a, b in pairwise(run.strikes))

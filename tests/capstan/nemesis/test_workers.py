@@ -114,7 +114,7 @@ def test_an_idle_container_ends_with_0_as_a_real_one_does():
 def test_a_fault_of_a_killed_worker_hits_the_containers_that_ran_on(action):
     run, verdict = play({"kill": "worker-0"}, {action: "worker-0", "after": "1s", "for": "4s"})
     assert ([fault.proof for fault in run.strikes], verdict.outcome) == (["confirmed"] * 2, "violated")
-    assert not [gap for gap in verdict.untested if "no pod" in gap]
+    assert "no-pod-touched" not in [each.key for each in verdict.details]
 
 
 @pytest.mark.fast

@@ -3,12 +3,11 @@
 import json
 from dataclasses import replace
 from pathlib import Path
-from string import Formatter
 
 import pytest
 
 from capstan.checkers.checker import CheckResult, Finding, Risk, Verdict
-from capstan.checkers.validity.gaps import UNTOUCHED, WORDS, gap, ranked
+from capstan.checkers.validity.gaps import Detail, gap
 from capstan.cli.main import main
 from capstan.history.run import AskedCondition, TimelineEvent
 from capstan.report.brief import brief
@@ -30,36 +29,26 @@ def checked_brief(case, verdict):
     return text
 
 
-def gap_with(key, fact):
-    return gap(key, **{name: fact for _, name, _, _ in Formatter().parse(WORDS[key]) if name})
-
-
-def test_the_two_highest_gaps_are_shown_and_the_others_are_counted():
-    gaps = ranked([gap("pods-unasked"), gap("store-untouched"), gap("no-fault"), gap("pods-unasked")])
-    verdict = Verdict("holds", "", (PASSED,), caveats=("a placeholder ran",), gaps=gaps)
+def test_the_first_two_details_are_shown():
+    details = tuple(Detail("", text) for text in ("no pod was touched", "chance left out a fault", "a third"))
+    verdict = Verdict("holds", "", (PASSED,), caveats=("a placeholder ran",), details=details)
     assert checked_brief(run(strikes=[strike("kill", 1, 2)]), verdict).splitlines()[1:-1] == [
         "The fault was `kill it`. 1 check passed.",
+        "No pod was touched. Chance left out a fault. `--details` says more about the setting.",
         "Not real: a placeholder ran.",
-        "Not tested: there was no fault.",
-        "Not tested: no fault touched Capstan's store.",
-        "`--details` shows 1 more gap.",
     ]
 
 
 @pytest.mark.parametrize("words", [1, 4, 20, 100])
-def test_long_names_hide_no_gap_no_stand_in_and_no_expected_violation(words):
+def test_long_names_hide_no_detail_no_stand_in_and_no_expected_violation(words):
     name = "\n".join(["{long}"] * words)
     case = run(operations=[write(1, 0, 1)], strikes=[strike("kill", 1, 2, name=name)])
     case = replace(case, meta=replace(case.meta, title=name, scenario=name))
     results = (PASSED, CheckResult(Finding("set", "violated", name), "violated"))
     verdict = Verdict("holds", name, results, "process", (name,), name, risk=Risk(1, 1, 1))
-    for key in UNTOUCHED:
-        assert " touched" in checked_brief(case, replace(verdict, gaps=(gap_with(key, name),)))
-    for key in WORDS.keys() - UNTOUCHED:
-        text = checked_brief(case, replace(verdict, gaps=(gap_with(key, name),) * 3))
-        assert text.count("Not tested: ") + text.count(f"the gap {key}.") == 2
-        assert "Not tested: " in text or words > 4
-        assert "As expected" in text
+    text = checked_brief(case, replace(verdict, details=(Detail("", name),) * 3))
+    assert "more about the setting" in text
+    assert "As expected" in text
 
 
 def screen(case, risk=None):
@@ -113,19 +102,21 @@ def test_struck_pods_are_counted_and_an_instant_start_is_not_real(startup):
     assert ("started in no time" in text) == (startup == 0)
 
 
-def test_gaps_are_stored_with_their_keys():
-    verdict = Verdict("holds", "", (PASSED,), gaps=(gap("no-restart", fault="drain"),))
+def test_gaps_and_details_are_stored_with_their_keys():
+    gaps, details = (gap("no-restart", "why", fault="drain"),), (Detail("fault-left-out", "it"),)
+    verdict = Verdict("unknown", "", (PASSED,), gaps=gaps, details=details)
     data = json.loads(json.dumps(to_data(verdict)))
-    assert data["gaps"] == [{"key": "no-restart", "facts": {"fault": "drain"}}]
+    assert data["gaps"] == [{"key": "no-restart", "why": "why", "facts": {"fault": "drain"}}]
     assert from_data(data) == verdict
-    assert from_data(data | {"gaps": [*data["gaps"], {"key": "of-another-release", "facts": {}}]}) == verdict
     with pytest.raises(UsageError, match="gaps"):
         from_data(data | {"gaps": ["no-restart"]})
 
 
-def test_the_reference_has_the_keys_in_the_order_of_their_ranks():
-    page = (Path(__file__).parents[3] / "docs/reference/checkers.md").read_text().partition("## Gaps")[2]
-    assert sorted(WORDS, key=lambda key: page.index(f"`{key}`")) == list(WORDS)
+def test_a_verdict_of_an_earlier_release_keeps_what_it_had_not_tested():
+    earlier = {"untested": ["there was no fault"], "gaps": [{"key": "no-fault", "facts": {}}], "missing": "reach"}
+    verdict = from_data(to_data(Verdict("holds", "", (PASSED,))) | earlier)
+    assert (verdict.gaps[0].key, verdict.missing) == ("no-fault", "reach")
+    assert "there was no fault" in checked_brief(run(), verdict)
 
 
 @pytest.mark.slow

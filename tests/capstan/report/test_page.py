@@ -9,6 +9,7 @@ import pytest
 
 from capstan.checkers.checker import CheckResult, Finding
 from capstan.checkers.registry import ManualCheckRequest, evaluate
+from capstan.checkers.validity.gaps import Detail
 from capstan.history.record import Operation
 from capstan.history.run import InjectedFault, Meta, ObjectEvent, Run, TimelineEvent
 from capstan.report import templates
@@ -169,11 +170,13 @@ def test_the_page_of_an_empty_run_has_no_empty_section() -> None:
     assert "Unknown nothing was checked" in reader.text
 
 
-def test_the_verdict_and_each_check_name_their_subject_and_what_was_not_tested() -> None:
+def test_the_verdict_and_each_check_name_their_subject_and_the_setting() -> None:
     found = verdict(replace(OK, subject=f"application {EVIL}"))
-    text = render_report(store_run(), replace(found, subject="application web", untested=("no pod was touched",)))
+    text = render_report(
+        store_run(), replace(found, subject="application web", details=(Detail("", "no pod was touched"),))
+    )
     words = read(text).text
-    assert "all is well Not tested: no pod was touched Subject: application web" in words
+    assert "all is well No pod was touched. Subject: application web" in words
     assert f"linearizable ok as expected about application {EVIL} 264 examined" in words
 
 

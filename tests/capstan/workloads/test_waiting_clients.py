@@ -93,7 +93,7 @@ def test_clients_of_a_machine_that_is_off_are_off_and_come_back():
     assert {o.workload for o in run.operations if o.start > off.until} == {"register", "lock", "watch"}
     finding = run_check("availability", run, within="2s")
     assert finding.figures["silence"] < 2
-    assert (finding.outcome, finding.missing) == ("unknown", "risk"), "no client was there to notice the fault"
+    assert (finding.outcome, finding.missing) == ("unknown", "few-requests"), "no client was there to notice the fault"
 
 
 def test_turns_expire_only_if_no_answer_at_all_came_in_time():

@@ -1,6 +1,6 @@
 """Decides whether the verdict of a mutant may stand.
 
-A mutant is refused, unknown or violated, or it holds and its short form says what was not tested or not touched. It
+A mutant is refused, unknown or violated, or it holds and its short form says what was not touched or not judged. It
 may hold without that only if it is another fair experiment. That is read from the run's records and from what the tests
 know about their application, without the checkers' own idea of an application or of a touch.
 """
@@ -17,14 +17,14 @@ OF_WRITES = {"lost-writes", "set", "replicas-agree"}
 
 
 def assert_right(run, verdict):
-    """An experiment itself leaves nothing untested, so each such clause of a mutant comes from its mistake."""
-    assert (verdict.outcome, verdict.untested) == ("violated", ()), summary(run, verdict)
+    """An experiment itself has no details, so each such clause of a mutant comes from its mistake."""
+    assert (verdict.outcome, verdict.details) == ("violated", ()), summary(run, verdict)
     assert not why_unfair(run, verdict)
 
 
 def assert_same(verdict, original):
     def facts(each):
-        return each.outcome, each.missing, each.subject, each.untested, [r.finding.outcome for r in each.results]
+        return each.outcome, each.missing, each.subject, each.details, [r.finding.outcome for r in each.results]
 
     assert facts(verdict) == facts(original)
 
@@ -33,10 +33,10 @@ def assert_no_false_green(run, verdict):
     if verdict.outcome != "holds":
         return
     shown = checked_brief(run, verdict)
-    if verdict.untested:
-        assert f"Not tested: {verdict.untested[0]}." in shown
-    elif verdict.gaps:  # that the pods were spared is said as a fact
-        assert str(verdict.gaps[0]).lower() in shown.lower()
+    if verdict.details:
+        assert verdict.details[0].text.lower() in shown.lower()
+    elif not run.strikes and not any(event.role == "change" for event in run.moments):
+        assert "No fault struck." in shown
     else:
         assert not (why := why_unfair(run, verdict)), f"{why}, and yet: {shown}"
         assert verdict.risk

@@ -4,7 +4,7 @@ from tests.capstan.checkers.runs import cut, read, run, run_check
 
 
 def test_latency_is_compared_with_its_limit() -> None:
-    history = [read(1, i, i + (2 if i == 5 else 0.5), client=f"c{i}") for i in range(10)]
+    history = [read(1, i, i + (2 if i == 5 else 0.5), client=f"c{i}", site="master-1") for i in range(10)]
     case = run(operations=history, strikes=[cut(5, 6)])
     assert run_check("latency", case, percentile=50, atMost="600ms").outcome == "ok"
     slow = run_check("latency", case, percentile=99, atMost=1)

@@ -6,8 +6,8 @@ from dataclasses import asdict, replace
 import pytest
 
 from capstan.checkers.registry import CHECKS, ManualCheckRequest, evaluate
+from capstan.checkers.validity.details import of_data
 from capstan.checkers.validity.own_clients import never_done
-from capstan.checkers.validity.unjudged_data import unjudged_data
 from capstan.crash_states.judge import Judge
 from capstan.execution.conditions.evaluation import as_asked
 from capstan.history.crash_states import FINALS, Sweep
@@ -54,8 +54,8 @@ def test_a_final_read_counts_as_an_answered_read():
     assert never_done(own("register", starved[1], read(1, 9, 10, **FINAL)), "db", each_kind=False)
 
 
-@pytest.mark.parametrize(("check", "gaps"), [("phantom-writes", ["losses-unjudged"]), ("lost-writes", [])])
-def test_states_that_no_check_judges_for_losses_say_so(check, gaps):
+@pytest.mark.parametrize(("check", "keys"), [("phantom-writes", ["losses-unjudged"]), ("lost-writes", [])])
+def test_states_that_no_check_judges_for_losses_say_so(check, keys):
     workload = {"name": "db", "type": "append", "client": {"command": ["./client"]}}
     scenario = reader.read(
         json.dumps({"capstan": 1, "cluster": {"profile": "fast"}, "workloads": [workload], "checks": [check]}),
@@ -65,7 +65,7 @@ def test_states_that_no_check_judges_for_losses_say_so(check, gaps):
     )
     judge = Judge(scenario, run().meta, {"db": "append"})
     sweep = Sweep("default/db-0", "", ["db"], sees_losses=judge.sees_losses)
-    assert [gap.key for gap in unjudged_data(run(finals={FINALS: [asdict(sweep)]}), [], [])] == gaps
+    assert [each.key for each in of_data(run(finals={FINALS: [asdict(sweep)]}), [])] == keys
 
 
 def test_a_stale_read_is_no_lost_write():
@@ -260,9 +260,8 @@ def test_a_workload_that_is_never_answered_needs_a_check_or_condition_of_its_own
     refused = read(None, 1, 2, key="http/web", workload="other", site="worker-1", outcome="fail", error="HTTP 401")
     asked = as_asked(parse(condition)) if condition else None
     moments = [TimelineEvent(2, "await it", "f:1", "ok", about="operations", condition=asked)] if asked else []
-    case = own(
-        "register", refused, put(3, 2, key="z", site="worker-0"), moments=moments, strikes=[strike("kill", 3, 4, DB)]
-    )
+    operations = refused, replace(refused, start=3, end=4), put(3, 2, key="z", site="worker-0")
+    case = own("register", *operations, moments=moments, strikes=[strike("kill", 3, 4, DB)])
     check = ManualCheckRequest("availability", availability) if availability else ManualCheckRequest("faults-hit")
     verdict = evaluate(case, [check])
     assert verdict.outcome == outcome

@@ -48,7 +48,7 @@ def verdict_of(text):
 
 def test_a_cut_is_tested_by_reads_of_keys_that_the_other_side_wrote():
     lonely = verdict_of(CUT % ("eventual", 1_000_000))
-    assert (lonely.outcome, lonely.missing) == ("unknown", "risk")
+    assert (lonely.outcome, lonely.missing) == ("unknown", "cut-not-met")
     assert "no client read a key that another side had tried to write" in lonely.reason
     assert verdict_of(CUT % ("eventual", 2)).outcome == "violated"
     shared = verdict_of(CUT % ("raft", 2))
@@ -61,7 +61,7 @@ def test_a_cut_is_tested_by_reads_of_keys_that_the_other_side_wrote():
 )
 def test_an_outage_between_two_requests_is_not_green(strategy, entry):
     rare = verdict_of(UPDATE % (strategy, 0.2, entry))
-    assert (rare.outcome, rare.missing) == ("unknown", "risk")
+    assert (rare.outcome, rare.missing) == ("unknown", "few-requests")
     assert "raise the workload's `rate`" in rare.reason
     assert verdict_of(UPDATE % (strategy, 5, entry)).outcome == "violated"
 
@@ -80,5 +80,5 @@ duration: 4s
 checks: [availability: {atLeast: 100%}]
 """
     verdict = verdict_of(NGINX + text)
-    assert (verdict.outcome, verdict.untested, verdict.results[0].finding.chances) == ("holds", (), 10)
-    assert [gap.key for gap in verdict.gaps] == ["no-pod-touched"]
+    assert (verdict.outcome, verdict.gaps, verdict.results[0].finding.chances) == ("holds", (), 10)
+    assert [detail.key for detail in verdict.details] == ["no-pod-touched"]

@@ -108,7 +108,7 @@ def judge(name, case, **options):
 def content(monkeypatch):
     """Returns the verdict of a check whose own function is content with any run, so that only its grounds decide."""
 
-    def verdict(name, case, looked_at=1):
+    def verdict(name, case, looked_at=5):
         monkeypatch.setitem(
             CHECKS, name, replace(CHECKS[name], judge=lambda *_: Finding(name, "ok", "it is", looked_at))
         )
@@ -168,7 +168,7 @@ def reading(case, value):
 @pytest.mark.parametrize("outcome", ["ok", "violated"])
 @pytest.mark.parametrize("name", READ_BY)
 def test_every_check_of_an_own_client_rests_on_the_application_and_the_client(name, outcome, monkeypatch):
-    monkeypatch.setitem(CHECKS, name, replace(CHECKS[name], judge=lambda *_: Finding(name, outcome, "it is", 1)))
+    monkeypatch.setitem(CHECKS, name, replace(CHECKS[name], judge=lambda *_: Finding(name, outcome, "it is", 5)))
 
     def finding(case, **options):
         return judge(name, with_meta(case, asks_pods=True), **options).results[0].finding

@@ -66,7 +66,7 @@ def test_a_late_mistake_is_found_or_else_named_as_a_gap(check, disabled, step):
 
     assert verdict_with().results[0].finding.outcome == "violated"
     short = verdict_with(settle=1)
-    assert (short.outcome, gap_keys(short)[0]) == ("holds", "run-too-short")
+    assert (short.outcome, gap_keys(short)[0]) == ("unknown", "run-too-short")
 
 
 def test_the_slow_timers_of_a_profile_get_their_time():
@@ -80,4 +80,4 @@ def test_the_slow_timers_of_a_profile_get_their_time():
 def test_a_node_that_is_still_coming_up_without_its_pod_is_named_as_a_gap():
     timeline = [{"wait": "1s"}, {"kill": "controller-manager-0"}, {"join": 1}, {"wait": "1s"}]
     _, short = play(scenario([AGENT], timeline, ["daemonset-coverage"], settle="0s", duration="2s"), 0)
-    assert (short.outcome, gap_keys(short)[0]) == ("holds", "run-too-short")
+    assert (short.outcome, gap_keys(short)[0]) == ("unknown", "run-too-short")

@@ -16,7 +16,7 @@ from capstan.report.summary import summary
 from capstan.report.verdict import at_risk, from_data, to_data
 from cluster.base.errors import UsageError
 from cluster.faults.power import VolumeLoss
-from tests.capstan.checkers.runs import gap_keys, op, read, run, seen, strike, write
+from tests.capstan.checkers.runs import detail_keys, gap_keys, op, read, run, seen, strike, write
 from tests.capstan.checkers.validity.test_subjects import CLAIM, pod
 
 OWN = {"workload": "db"}
@@ -150,7 +150,7 @@ def test_a_rollout_risks_the_writes_before_the_last_pod_went(gone, outcome):
 @pytest.mark.parametrize("struck", [(), (strike("kill", 2, 3, "kubelet-0"),)])
 def test_a_run_that_spared_the_pods_holds_and_says_so(struck):
     verdict = judge("set", *struck)
-    assert (verdict.outcome, len(gap_keys(verdict)), verdict.risk) == ("holds", 1, None)
+    assert (verdict.outcome, detail_keys(verdict), verdict.risk) == ("holds", ("no-pod-touched",) * len(struck), None)
 
 
 IN_POD = Contact("", "db", "", "default/tools-0", "", 1, 18)
@@ -173,7 +173,6 @@ def test_replicas_agree_only_if_the_final_reads_reached_two_pods(contacts, are_t
     assert (verdict.outcome, verdict.missing) == (("holds", "") if are_two else ("unknown", "risk"))
     verdict = judge("replicas-agree", on("kill", 8, "db-0"), contacts=contacts, options={"pods": 1})
     assert verdict.outcome == "holds"
-    assert gap_keys(verdict) == (() if are_two else ("one-replica-read",))
 
 
 def test_a_machine_that_kept_what_was_not_synced_has_not_tested_syncs():
@@ -240,22 +239,21 @@ def killing(container):
 @pytest.mark.parametrize(
     ("fault", "parts", "key"),
     [
-        (killing("logs"), with_sidecar(), "only-sidecar-hit"),
+        (killing("logs"), with_sidecar(), "weak-fault"),
         (killing("db"), with_sidecar(), ""),
         (on("disk", 8, "db-0", name="it", args={"way": "full"}), {}, "no-restart"),
         (on("disk", 8, "db-0", name="it", args={"way": "slow"}), {}, ""),
         (on("disk", 8, "db-0", name="it", args={"way": "lie"}), {}, "no-restart"),
-        (
-            power_cut(bytes=1),
-            {"moments": [TimelineEvent(3, "", "a.yaml:9", role="left out")]},
-            "fault-left-out",
-        ),
     ],
 )
-def test_a_fault_that_struck_the_pod_and_missed_its_data_is_named(fault, parts, key):
+def test_a_fault_that_struck_the_pod_and_missed_its_data_is_a_gap(fault, parts, key):
     verdict = judge("set", fault, **parts)
-    assert verdict.outcome == "holds"
-    assert gap_keys(verdict) == ((key,) if key else ())
+    assert (verdict.outcome, gap_keys(verdict)) == (("unknown", (key,)) if key else ("holds", ()))
+
+
+def test_a_fault_that_chance_left_out_is_named():
+    verdict = judge("set", power_cut(bytes=1), moments=[TimelineEvent(3, "", "a.yaml:9", role="left out")])
+    assert (verdict.outcome, detail_keys(verdict)) == ("holds", ("fault-left-out",))
 
 
 @pytest.mark.parametrize(("found", "is_named"), [((), True), ((1,), False)])
@@ -265,7 +263,7 @@ def test_a_set_says_that_it_has_let_stale_reads_pass(found, is_named):
         replace(case, operations=(*case.operations, read(found, 9, 10, **OWN))), [ManualCheckRequest("set")]
     )
     assert verdict.outcome == "holds"
-    assert gap_keys(verdict) == (("stale-reads-allowed",) if is_named else ())
+    assert detail_keys(verdict) == (("stale-reads-allowed",) if is_named else ())
 
 
 def test_a_queue_says_that_it_has_let_duplicates_pass():
@@ -273,7 +271,7 @@ def test_a_queue_says_that_it_has_let_duplicates_pass():
     case = replace(case, operations=(*case.operations, op("dequeue", None, 13, 14, 1, **OWN)))
     verdict = evaluate(case, [ManualCheckRequest("queue")])
     assert verdict.outcome == "holds"
-    assert gap_keys(verdict) == ("duplicates-allowed",)
+    assert detail_keys(verdict) == ("duplicates-allowed",)
 
 
 @pytest.mark.parametrize(("wiped", "left"), [((), 2), (("db-1",), 1), (("db-0", "db-1"), 0)])
@@ -293,7 +291,7 @@ def test_the_risk_says_if_the_faults_only_followed_each_other(times, is_named):
     ("unsynced", "taken", "is_named"), [("lost", 9, True), ("prefix", 0, True), ("prefix", 9, False)]
 )
 def test_the_risk_says_if_no_write_was_torn(unsynced, taken, is_named):
-    risk = judge("set", power_cut(unsynced=unsynced, bytes=taken)).risk
+    risk = judge("set", power_cut(6.5, unsynced, bytes=taken)).risk
     assert (risk.tearing_faults == 0) == is_named
 
 
@@ -320,7 +318,10 @@ def test_the_risk_names_what_the_clients_and_the_faults_left_out():
 
 @pytest.mark.parametrize(("orders", "is_named"), [(["ext4"], True), (["ext4", "posix"], False)])
 def test_the_risk_says_what_the_order_of_ext4_forgives(orders, is_named):
-    cuts = [replace(power_cut(8 + 2 * n), args={"unsynced": "lost", "order": each}) for n, each in enumerate(orders)]
+    cuts = [
+        replace(power_cut(8 + 2 * n, bytes=1), args={"unsynced": "lost", "order": each})
+        for n, each in enumerate(orders)
+    ]
     assert bool(judge("set", *cuts).risk.ext4_cuts) == is_named
 
 
@@ -357,21 +358,21 @@ def test_phantom_writes_judges_the_lists_of_an_own_client(found, outcome):
 @pytest.mark.parametrize(
     ("acknowledged", "key"),
     [
-        (6.0, "quiet-before-cut"),
+        (6.0, "risk"),
         (7.9, ""),
     ],
 )
 def test_a_cut_that_took_nothing_says_if_it_gave_a_late_sync_its_time(acknowledged, key):
     case = database("set", power_cut(bytes=0))
     case = replace(case, operations=(replace(case.operations[0], end=acknowledged), *case.operations[1:]))
-    untested = gap_keys(evaluate(case, [ManualCheckRequest("set")]))
-    assert untested == ((key,) if key else ())
+    gaps = gap_keys(evaluate(case, [ManualCheckRequest("set")]))
+    assert gaps == ((key,) if key else ())
 
 
 def test_a_verdict_says_if_no_check_judges_the_writes_that_were_at_risk():
     counting = [ManualCheckRequest("availability")]
-    assert "data-unjudged" in gap_keys(evaluate(database("set", power_cut()), counting))
-    assert gap_keys(evaluate(database("set", power_cut(bytes=5)), [*counting, ManualCheckRequest("set")])) == ()
+    assert "data-unjudged" in detail_keys(evaluate(database("set", power_cut()), counting))
+    assert detail_keys(evaluate(database("set", power_cut(bytes=5)), [*counting, ManualCheckRequest("set")])) == ()
 
 
 @pytest.mark.parametrize(
@@ -380,17 +381,15 @@ def test_a_verdict_says_if_no_check_judges_the_writes_that_were_at_risk():
 def test_a_check_that_cannot_notice_a_loss_does_not_stand_for_one_that_can(check, sees_losses):
     verdict = judge(check, power_cut(bytes=5), contacts=BOTH)
     assert verdict.outcome == "holds"
-    assert gap_keys(verdict) == (() if sees_losses else ("losses-unjudged",))
+    assert detail_keys(verdict) == (() if sees_losses else ("losses-unjudged",))
 
 
 @pytest.mark.parametrize(("since", "is_named"), [(15.5, True), (8, False)])
-def test_a_verdict_that_holds_names_a_client_that_answered_while_no_pod_ran(since, is_named):
+def test_a_client_that_answered_while_no_pod_ran_proves_nothing(since, is_named):
     down = strike("kill", since, since + 3, "pod/default/db-0", name="it")
     case = database("set", down, events=[seen(0, "ADDED", PODS[0])])
     verdict = evaluate(case, [ManualCheckRequest("set")])
-    assert verdict.outcome == "holds"
-    key = "answered-while-down"
-    assert gap_keys(verdict) == ((key,) if is_named else ())
+    assert (verdict.outcome, gap_keys(verdict)) == (("unknown", ("client",)) if is_named else ("holds", ()))
 
 
 @pytest.mark.parametrize(("since", "has_hint"), [(15.5, True), (8, False)])
@@ -427,7 +426,7 @@ def test_a_pod_serves_while_its_disk_lies_and_is_down_only_after_the_cut(cut_at,
     run = database(TYPES["set"], lie, events=[seen(0, "ADDED", PODS[0])])
     run = replace(run, meta=replace(run.meta, runtime="container"))  # the volumes of simulated pods cannot lie
     verdict = evaluate(run, [ManualCheckRequest("set", {})])
-    assert ("answered-while-down" in gap_keys(verdict)) == is_named
+    assert ("client" in gap_keys(verdict)) == is_named
 
 
 @pytest.mark.parametrize(

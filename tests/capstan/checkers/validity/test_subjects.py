@@ -15,7 +15,7 @@ from capstan.report.junit import junit
 from capstan.report.summary import summary
 from capstan.report.verdict import from_data, to_data
 from cluster.faults.power import FileLoss, VolumeLoss
-from tests.capstan.checkers.runs import MACHINES, gap_keys, obj, read, run, seen, strike, write
+from tests.capstan.checkers.runs import MACHINES, detail_keys, obj, read, run, seen, strike, write
 
 CLAIM = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data-db-0"}}]}
 SETTINGS = {"volumes": [{"name": "settings", "configMap": {"name": "settings"}}]}
@@ -120,43 +120,44 @@ FAULTS = {
 }
 
 
-@pytest.mark.parametrize(("struck", "touches", "outcome", "untested"), FAULTS.values(), ids=FAULTS)
+@pytest.mark.parametrize(("struck", "touches", "outcome", "described"), FAULTS.values(), ids=FAULTS)
 def test_an_ok_needs_a_fault_that_touched_the_application_or_named_the_control_plane(
-    struck, touches, outcome, untested
+    struck, touches, outcome, described
 ):
     case = shop(struck)
     verdict = evaluate(case, [AVAILABLE, LINEARIZABLE])
     assert bool(touch_of(case, application_of(case), struck)) is touches
     assert (verdict.outcome, verdict.missing) == (outcome, "touch" * (outcome == "unknown"))
-    assert gap_keys(verdict) == (("no-pod-touched",) if untested is None else untested)
+    spared = tuple(key for key in detail_keys(verdict) if key != "store-untouched")
+    assert spared == (("no-pod-touched",) if described is None else described)
     assert outcomes(shop(struck, found=7))[1] == "violated"
 
 
 @pytest.mark.parametrize(
-    ("changed", "untested"),
+    ("changed", "described"),
     [
-        (None, ("no-fault",)),
+        (None, ()),
         (("StatefulSet", "default/db"), ()),
         (("NetworkPolicy", "default/deny"), ()),
         (("Deployment", "default/else"), ("no-pod-touched",)),
     ],
 )
-def test_a_run_without_a_fault_is_a_measurement_and_a_rollout_is_an_experiment(changed, untested):
+def test_a_run_without_a_fault_is_a_measurement_and_a_rollout_is_an_experiment(changed, described):
     moments = [TimelineEvent(3, "it", "f:1", role="change", objects=(changed,))] if changed else []
     verdict = evaluate(shop(moments=moments), [AVAILABLE])
-    assert (verdict.outcome, gap_keys(verdict)) == ("holds", (*untested, NO_DATA))
+    assert (verdict.outcome, detail_keys(verdict)) == ("holds", (*described, NO_DATA))
 
 
 def test_a_fault_that_missed_does_not_matter_beside_one_that_touched():
     verdict = evaluate(shop(fault("kill", "pod/default/db-0"), fault("pause", "pod/other/agent-0")), [AVAILABLE])
-    assert (verdict.outcome, gap_keys(verdict)) == ("holds", (NO_DATA,))
+    assert (verdict.outcome, detail_keys(verdict)) == ("holds", (NO_DATA,))
 
 
-def untested(case, check=AVAILABLE):
+def described(case, check=AVAILABLE):
     verdict = evaluate(case, [check])
     assert verdict.outcome == "holds"
-    assert (NO_DATA in gap_keys(verdict)) == bool(check is AVAILABLE and case.meta.own_clients)
-    return tuple(each for each in gap_keys(verdict) if each != NO_DATA)
+    assert (NO_DATA in detail_keys(verdict)) == bool(check is AVAILABLE and case.meta.own_clients)
+    return tuple(each for each in detail_keys(verdict) if each != NO_DATA)
 
 
 def change(kind, name, time=3, revision=0):
@@ -165,34 +166,34 @@ def change(kind, name, time=3, revision=0):
 
 def test_what_no_request_can_have_noticed_is_not_tested():
     unnoticed, noticed = strike("pause", 5, 7, "pod/default/db-0"), strike("restart", 5, 7, "pod/default/db-0")
-    assert untested(shop(noticed)) == ()
-    assert untested(shop(unnoticed, noticed)) == ("no-request-during-fault",)
-    for case in (shop(unnoticed), shop(moments=change("StatefulSet", "default/db", time=10))):
+    both = shop(replace(unnoticed, place="s.yaml:1"), replace(noticed, place="s.yaml:2"))
+    assert described(shop(noticed)) == ()
+    for case in (both, shop(unnoticed), shop(moments=change("StatefulSet", "default/db", time=10))):
         verdict = evaluate(case, [AVAILABLE])
-        assert (verdict.outcome, verdict.missing) == ("unknown", "risk")
+        assert (verdict.outcome, verdict.missing) == ("unknown", "few-requests")
 
 
 def test_a_write_after_which_no_pod_changed_has_touched_none():
     case = shop(moments=change("StatefulSet", "default/db", revision=2))
-    assert untested(case) == ("no-pod-touched",)
-    assert untested(shop(moments=change("Service", "default/web", revision=2))) == ()
+    assert described(case) == ("no-pod-touched",)
+    assert described(shop(moments=change("Service", "default/web", revision=2))) == ()
 
 
 def test_a_rollout_does_not_test_the_store():
-    assert untested(shop(moments=change("StatefulSet", "default/db"), own=False)) == ("store-untouched",)
+    assert described(shop(moments=change("StatefulSet", "default/db"), own=False)) == ("store-untouched",)
 
 
 @pytest.mark.parametrize("evicted", [True, False])
 def test_a_drain_touches_only_the_pods_that_it_evicts(evicted):
     evictions = (Eviction("other/agent-1", "worker-1", True), Eviction("default/db-0", "worker-1", evicted))
-    assert untested(shop(fault("drain", "worker-1", evictions=evictions))) == ("no-pod-touched",) * (not evicted)
+    assert described(shop(fault("drain", "worker-1", evictions=evictions))) == ("no-pod-touched",) * (not evicted)
 
 
 def test_a_fault_on_kube_dns_alone_is_named():
     objects = [*OBJECTS, pod("kube-dns-0", "worker-2", namespace="kube-system")]
     contacts = [*CONTACTS, contact("kube-system/kube-dns-0", service="kube-system/kube-dns")]
     case = shop(fault("poweroff", "worker-2"), objects=objects, contacts=contacts)
-    assert untested(case) == ("application-untouched",)
+    assert described(case) == ("application-untouched",)
 
 
 def test_latency_alone_does_not_vouch_for_requests_that_failed():
@@ -200,13 +201,13 @@ def test_latency_alone_does_not_vouch_for_requests_that_failed():
     requests = (read(200, 1, 2, **asking), read(None, 4, 5, outcome="fail", error="refused", **asking))
     case = replace(shop(fault("kill", "pod/default/db-0")), operations=requests)
     assert evaluate(case, [ManualCheckRequest("latency", {"atMost": "2s"})]).outcome == "violated"
-    assert untested(case, ManualCheckRequest("availability", {"atLeast": "50%"})) == ()
+    assert described(case, ManualCheckRequest("availability", {"atLeast": "50%"})) == ()
 
 
 def test_a_client_that_reached_no_pod_says_nothing_about_the_application():
     lookup = contact("kube-system/kube-dns-0", service="kube-system/kube-dns")
     verdict = evaluate(shop(fault("kill", "pod/default/db-0"), contacts=[lookup]), [AVAILABLE, LINEARIZABLE])
-    assert [(r.finding.outcome, r.finding.missing) for r in verdict.results] == [("unknown", "reach")] * 2
+    assert [(r.finding.outcome, r.finding.missing) for r in verdict.results] == [("unknown", "client")] * 2
     assert "no client of shop reached a pod" in verdict.reason
 
 
@@ -229,14 +230,15 @@ WEAKER = {
     "wipe": (fault("kill", "kubelet-1", "proxy-1", args={"disk": "wipe"}), ["unknown", "unknown"]),
     "clock": (fault("clockJump", "worker-1"), ["unknown", "unknown"]),
     "healed at once": (fault("pause", "pod/default/db-0", healed_at_once=True, planned=20), ["unknown", "unknown"]),
-    "healed at once as written": (fault("pause", "pod/default/db-0", healed_at_once=True), ["ok", "ok"]),
+    "healed at once as written": (fault("pause", "pod/default/db-0", healed_at_once=True), ["unknown", "unknown"]),
 }
 
 
 @pytest.mark.parametrize(("struck", "expected"), WEAKER.values(), ids=WEAKER)
 def test_a_fault_that_is_weaker_than_its_name_says_so(struck, expected):
     assert outcomes(shop(struck)) == expected
-    assert any(struck.name in str(gap) for gap in evaluate(shop(struck), [AVAILABLE]).gaps)
+    gap = evaluate(shop(struck), [LINEARIZABLE]).gaps[0]
+    assert (gap.key, gap.facts["fault"]) == ("weak-fault", struck.name)
     assert outcomes(shop(struck, found=7))[1] == "violated"
 
 
@@ -308,7 +310,7 @@ def test_with_real_images_a_built_in_one_in_the_application_is_a_stand_in(name, 
 def test_any_pod_may_be_the_application_of_a_run_without_contacts(struck, outcome):
     verdict = evaluate(shop(struck, contacts=(), traced=False), [AVAILABLE])
     assert verdict.outcome == outcome
-    assert "pods-unknown" in gap_keys(verdict)
+    assert "pods-unknown" in detail_keys(verdict)
 
 
 def test_every_line_of_a_verdict_names_its_subject():
@@ -317,15 +319,15 @@ def test_every_line_of_a_verdict_names_its_subject():
     verdict = evaluate(case, [AVAILABLE, ManualCheckRequest("converged"), ManualCheckRequest("faults-hit")])
     first, *lines = summary(case, verdict).splitlines()
     assert first.endswith("[application web]")
-    assert gap_keys(verdict) == ("no-pod-touched", NO_DATA, "store-untouched")
-    assert lines[2] == "No pod of the application was touched."
+    assert detail_keys(verdict) == ("no-pod-touched", "store-untouched", NO_DATA)
+    assert lines[0].startswith("No pod of the application was touched.")
     of_checks = [line for line in lines if line.startswith("  ok")]
     for subject, line in zip(("application web", "Capstan's store", "the cluster"), of_checks, strict=True):
         assert f"  {subject}: " in line
         assert f"ok: {subject}: " in junit(case, verdict)
     assert "No pod of the application was touched." in junit(case, verdict)
     assert to_data(from_data(to_data(verdict))) == to_data(verdict)
-    assert from_data(to_data(verdict)).gaps == verdict.gaps
+    assert from_data(to_data(verdict)).details == verdict.details
 
 
 def test_the_checks_of_the_members_and_clients_of_the_store_are_about_it():
