@@ -18,7 +18,7 @@ from capstan.checkers.kubernetes.containers import container_runs
 from capstan.checkers.object_checks import journal_events, observer_events
 from capstan.history.host_states import ValueChange, value_changes
 from capstan.history.members import of_cluster
-from capstan.history.record import NEVER, Operation
+from capstan.history.record import NEVER, Operation, Turns
 from capstan.history.run import ObjectEvent, Run
 from capstan.history.secrets.values import Secrets
 from capstan.report.diagrams.failover_clocks import node_failovers
@@ -81,7 +81,8 @@ def _operations(run: Run) -> Iterator[_Cells]:
         call = o.function, o.mode, o.key, *_value_and_result(o)
         times = (o.start, None, None) if o.end == NEVER else (o.start, o.end, o.end - o.start)
         stale = staleness.get(index) if o.key in registers else None
-        yield index, *client, *call, o.outcome, o.error, *times, stale, o.turns.number if o.turns else 1
+        due, number, interval, expired = o.turns or Turns(o.start)
+        yield index, *client, *call, o.outcome, o.error, *times, stale, number, due, interval, expired
 
 
 def _value_and_result(o: Operation) -> tuple[Any, Any]:
@@ -219,7 +220,7 @@ def _table(columns: str, cells: Callable[[Run], Iterator[_Cells]]) -> Table:
 TABLES: Mapping[str, Table] = {
     "operations": _table(
         "index workload client site side function mode key value result outcome error start end latency staleness "
-        "requests",
+        "requests due interval expired",
         _operations,
     ),
     "events": _table("time kind name event machine state ready text facts", _events),

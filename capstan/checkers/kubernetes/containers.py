@@ -26,6 +26,7 @@ from capstan.checkers.options import Option, Options
 from capstan.history.run import Run
 from cluster.api import meta, views
 from cluster.config import timers
+from cluster.faults.rules import POD
 
 _BACKOFF_IN_KEEPALIVES = 12
 """The longest back-off of a watch is 60 s in client-go, and shrinks with the keep-alive of watches."""
@@ -327,6 +328,18 @@ def _restarts(run: Run) -> Iterator[tuple[ContainerRun, ContainerRun]]:
         last[container.uid, container.name] = container
 
 
+def _new_images(run: Run) -> Iterator[tuple[float, str]]:
+    """Yields when a pod got another image, as under `idle`. Kubernetes then begins a new back-off."""
+    objects = ObjectCache()
+    for event in observer_events(run, "Pod"):
+        before = objects.apply(event)
+        if before and views.containers(before) != views.containers(event.object):
+            yield event.time, meta.key_of(event.object)
+    for fault in run.strikes:
+        for target in fault.targets if fault.action == "idle" else ():
+            yield from ((time, target.removeprefix(POD)) for time in (fault.since, fault_end(fault, run)))
+
+
 def check_crash_backoff(run: Run, _: Options) -> Finding:
     """Kubernetes' kubelet: the first restart is immediate, the back-off of each later one doubles up to a limit."""
     violations, names = ViolationCollector("crash-backoff"), _names(run)
@@ -336,9 +349,11 @@ def check_crash_backoff(run: Run, _: Options) -> Finding:
     # A kubelet keeps the back-offs in its memory, and lists the containers when it starts.
     starts = [(time, run.meta.machines.get(host, host)) for time, host, _, _ in journal_events(run, "containers")]
     forgiven: dict[tuple[str, str], int] = {}
+    new_images = list(_new_images(run))
     for before, after in _restarts(run):
         forgotten = any(machine == after.node and before.since <= time <= after.since for time, machine in starts)
-        if forgotten or before.until - before.since >= reset:
+        changed = any(pod == names.get(after.uid) and before.since <= time <= after.since for time, pod in new_images)
+        if forgotten or changed or before.until - before.since >= reset:
             forgiven[after.uid, after.name] = before.attempt
         in_a_row = after.attempt - forgiven.get((after.uid, after.name), 0)
         if in_a_row < 2:

@@ -189,10 +189,10 @@ CHECKS: Mapping[str, Check] = {
         needs=Needs(kinds=("Pod", "Node"), after="eviction"),
     ),
     "terminating-explained": Check(
-        "Every pod that stays Terminating has a known reason, such as a finalizer or a lost node.",
+        "Every pod that is still Terminating at the end has a known reason, such as a finalizer or a lost node.",
         _check_terminating_pods,
         ("events", "strikes"),
         {"within": Option("duration", "time after the grace period", 2.0, grows_with=timers.SETTLED)},
-        needs=Needs(kinds=("Pod", "Node"), quiet=True),
+        needs=Needs(kinds=("Pod", "Node"), time="end", quiet=True),
     ),
 }

@@ -4,7 +4,6 @@ Proxies write a journal event "endpoints" {service, ready: [ip, ...]} whenever t
 their table. These are compared with the pods themselves, not with the EndpointSlices in between.
 """
 
-import math
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -73,22 +72,21 @@ class _ProxyState:
         for route in [p for p in self.routed if p[0] == proxy]:
             del self.routed[route]
 
-    def _connected_since(self, proxy: str, now: float) -> float:
-        """Since when the proxy's node is connected; infinity if it is not."""
-        return next((a for a, b in self.ready_windows.get(proxy, ()) if a <= now <= b), math.inf)
-
     def report_overdue(self, now: float) -> None:
         """Add a violation for each route that has had no ready pod for too long."""
         for route, since in self.routed.items():
             proxy, service, address = route
-            unfit = max(since, self.dead.get(address, 0.0), self._connected_since(proxy, now))
-            if self.ready.get(address):
+            if self.ready.get(address) or route in self.reported:
                 continue
-            if now - unfit > self.within and route not in self.reported:
+            # A time in which the node was connected counts too if it has ended since the last change.
+            unfit = max(since, self.dead.get(address, 0.0))
+            spans = ((max(unfit, begins), min(now, ends)) for begins, ends in self.ready_windows.get(proxy, ()))
+            if overdue := next(((begins, ends) for begins, ends in spans if ends - begins > self.within), None):
                 self.reported.add(route)
+                begins, ends = overdue
                 self.violations.add_violation(
-                    f"{proxy} sent connections of {service} to {address} from {unfit:.3f} s to {now:.3f} s, though no "
-                    "pod with that address was ready",
+                    f"{proxy} sent connections of {service} to {address} from {begins:.3f} s to {ends:.3f} s, though "
+                    "no pod with that address was ready",
                     hosts=[proxy],
                 )
 

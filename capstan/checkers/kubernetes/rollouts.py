@@ -16,7 +16,7 @@ from capstan.checkers.object_checks import (
     observer_events,
 )
 from capstan.checkers.options import Option, Options
-from capstan.history.run import Run
+from capstan.history.run import ObjectEvent, Run
 from cluster.api import meta, views
 from cluster.api.selectors import from_workload_selector
 from cluster.config import timers
@@ -126,7 +126,8 @@ def _controlled(objects: ObjectCache, uid: str) -> list[Object]:
 def check_rollout_available(run: Run, options: Options) -> Finding:
     """Kubernetes, "Rolling Update Deployment". Checked from the moment when all pods are available, and again from
     there after scaling up, or down during a rollout: that removes pods of all ReplicaSets in proportion, available or
-    not (Kubernetes, "Proportional scaling")."""
+    not (Kubernetes, "Proportional scaling"). A pod that fails, or that someone else deletes, ends the checking in the
+    same way, because the controller may act before it knows of that loss."""
     violations, objects = ViolationCollector("rollout-available"), ObjectCache()
     wanted: dict[str, SlidingWindow] = {}
     checking: dict[str, bool] = {}
@@ -145,6 +146,9 @@ def check_rollout_available(run: Run, options: Options) -> Finding:
                 checking[uid] = available >= replicas and _active(objects, uid) <= most
                 continue
             violations.looked_at += event.kind == "Pod"
+            if event.kind == "Pod" and before is not None and _is_lost(objects, uid, before, event):
+                checking[uid] = False
+                continue
             least = recent.range(event.time)[0]
             least -= min(_max_unavailable(deployment, least), least)
             if available < least:
@@ -156,6 +160,17 @@ def check_rollout_available(run: Run, options: Options) -> Finding:
                 )
                 checking[uid] = False
     return violations.finding("changes of pods of Deployments")
+
+
+def _is_lost(objects: ObjectCache, uid: str, before: Object, event: ObjectEvent) -> bool:
+    """Whether a pod of the Deployment has ceased to be available, although its ReplicaSet had none too many."""
+    owner = (meta.controller_of(before) or {}).get("uid")
+    replica_set = next((rs for rs in _replica_sets(objects, uid) if meta.uid_of(rs) == owner), None)
+    is_gone = event.type == "DELETED" or bool(meta.deleting(event.object))
+    if replica_set is None or not _is_available(before) or (_is_available(event.object) and not is_gone):
+        return False
+    left = sum(map(views.is_pod_active, _controlled(objects, meta.uid_of(replica_set))))
+    return not is_gone or left < _replicas(replica_set)
 
 
 def _deployments(objects: ObjectCache) -> dict[str, Object]:
@@ -183,7 +198,11 @@ def _active(objects: ObjectCache, uid: str) -> int:
 
 
 def _available(objects: ObjectCache, uid: str) -> int:
-    return sum(views.is_pod_active(pod) and views.pod_ready(pod) for pod in _pods(objects, uid))
+    return sum(map(_is_available, _pods(objects, uid)))
+
+
+def _is_available(pod: Object) -> bool:
+    return views.is_pod_active(pod) and views.pod_ready(pod)
 
 
 def _max_unavailable(deployment: Object, replicas: int) -> int:
@@ -262,7 +281,7 @@ CHECKS: Mapping[str, Check] = {
         needs=Needs(kinds=("ReplicaSet", "Deployment")),
     ),
     "rollout-available": Check(
-        "During a rollout at most maxUnavailable pods are missing (for runs whose faults take no pods away).",
+        "A rollout leaves at most maxUnavailable pods missing, unless a fault has taken one away.",
         check_rollout_available,
         EVENTS,
         SLACK,

@@ -1,0 +1,191 @@
+"""Measures what the cluster did, from the tables of its hosts, objects and messages, and the manual's words."""
+
+import math
+from itertools import pairwise
+
+from tests.capstan.checkers.oracle.application import AGENT, WEB
+
+ROLES = {"store": "store", "kube-scheduler": "scheduler", "kube-controller-manager": "controller-manager"}
+"""Each election, and the kind of the hosts that take part in it."""
+MOST_MESSAGES = 4000
+"""The table of messages costs more than the run itself, so it is made only for short journals."""
+
+
+def _longest(times, holds):
+    """Returns the lengths of the stretches in which something holds, which can change only at these times."""
+    lengths = [0.0]
+    for since, until in pairwise(sorted(set(times))):
+        if holds((since + until) / 2):
+            lengths[-1] += until - since
+        else:
+            lengths.append(0.0)
+    return lengths
+
+
+def _last(rows, time, **values):
+    """Returns the last row up to this time that has these values, or an empty one."""
+    return next((row for row in reversed(rows) if row["time"] <= time and values.items() <= row.items()), {})
+
+
+# ── messages ──
+
+
+def _messages(tables):
+    if tables.records <= MOST_MESSAGES * 2 and not tables.document["cluster"].get("skipRoutine"):
+        yield {}, tables.messages
+        yield {"from": "kubelet"}, [row for row in tables.messages if row["sender"].startswith("kubelet-")]
+
+
+def message_count(tables):
+    return ((options, len(rows)) for options, rows in _messages(tables))
+
+
+def message_bytes(tables):
+    return ((options, sum(row["bytes"] for row in rows)) for options, rows in _messages(tables))
+
+
+# ── elections ──
+
+
+def _elections(tables):
+    """Yields for each role the rows before the first fault, and those from then on."""
+    for role in ROLES if tables.injected else ():
+        since, rows = tables.injected[0]["start"], [row for row in tables.roles if row["election"] == role]
+        yield {"role": role, "during": "aftermath"}, since, rows
+
+
+def _entries(rows, since, role):
+    """Returns the rows in which a host has taken a role, or has taken it anew in another term."""
+    return [row for row in rows if row["role"] == role and row["time"] >= since]
+
+
+def _of_store(count):
+    return lambda tables: ((o, count(since, rows)) for o, since, rows in _elections(tables) if o["role"] == "store")
+
+
+campaigns = _of_store(lambda since, rows: len({(r["host"], r["term"]) for r in _entries(rows, since, "candidate")}))
+pre_votes = _of_store(lambda since, rows: len(_entries(rows, since, "pre-candidate")))
+terms = _of_store(
+    lambda since, rows: len({r["term"] for r in rows} - {r["term"] for r in rows if r["time"] < since} - {0})
+)
+
+
+def elected(tables):
+    return ((options, len(_entries(rows, since, "leader"))) for options, since, rows in _elections(tables))
+
+
+def changes(tables):
+    for options, since, rows in _elections(tables):
+        leaders = pairwise(_entries(rows, 0, "leader"))
+        yield options, sum(new["time"] >= since and new["host"] != old["host"] for old, new in leaders)
+
+
+def _leaderless(tables):
+    """The tables do not say whom a fault of the network keeps from whom, so runs with one have no measure."""
+    if not tables.has_only("kill", "pause", "poweroff", "restart", "cordon", "drain", "objects"):
+        return
+    hosts = [row for row in tables.events if row["kind"] == "host" and row["event"] != "role"]
+    for options, since, rows in _elections(tables):
+        kind = ROLES[options["role"]]
+        others = {row["name"].rpartition("-")[0] for row in hosts if row["event"] in ("crash", "pause")} - {kind}
+        if others & {"store", "apiserver"} or (kind == "store" and _loses_majority(tables, hosts)):
+            continue
+
+        def has_none(time, rows=rows):
+            won = _last(rows, time, role="leader")
+            state = _last(hosts, time, name=won["host"])
+            ended = [row for row in hosts if row["name"] == won["host"] and won["time"] < row["time"] <= time]
+            is_gone = state["event"] == "pause" or any(row["event"] in ("crash", "exit") for row in ended)
+            return is_gone or _last(rows, time, host=won["host"])["role"] != "leader"
+
+        times = [since, tables.seconds, *(row["time"] for row in rows + hosts if row["time"] > since)]
+        yield options, _longest(times, has_none)
+
+
+def _loses_majority(tables, hosts):
+    struck = {row["name"] for row in hosts if row["event"] in ("crash", "pause") and row["name"].startswith("store-")}
+    return len(struck) > 1
+
+
+def time_without_leader(tables):
+    return ((options, sum(lengths)) for options, lengths in _leaderless(tables))
+
+
+def longest_without_leader(tables):
+    return ((options, max(lengths)) for options, lengths in _leaderless(tables))
+
+
+# ── failovers ──
+
+
+def failover(tables):
+    """Takes runs whose only fault has ended a leader, or a worker with pods of the Deployment."""
+    if len(tables.injected) != 1 or not tables.has_only("kill", "poweroff"):
+        return
+    [fault] = tables.injected
+    yield from _of_leaders(tables, fault)
+    if fault["action"] == "poweroff":
+        yield from _of_pods(tables, fault)
+
+
+def _of_leaders(tables, fault):
+    for role in ROLES:
+        won = [row for row in tables.roles if row["election"] == role and row["role"] == "leader"]
+        later = [row["time"] for row in won if fault["start"] < row["time"] < fault["end"]]
+        if later and _last(won, fault["start"])["host"] in fault["targets"].split():
+            yield {"role": role}, later[0] - fault["start"]
+
+
+def _of_pods(tables, fault):
+    """The time from the last renewal of a lost node until the Service has all its endpoints again."""
+    pods = [row for row in tables.changes_of("Pod") if row["name"].startswith(f"default/{WEB}-")]
+    states = {row["name"]: row for row in pods if row["time"] <= fault["start"]}
+    lost = {row["machine"] for row in states.values()} & set(fault["targets"].split())
+    renewals = [_last(tables.events, fault["start"] + 0.01, name=f"kube-node-lease/{node}") for node in lost]
+    slices = [row for row in tables.changes_of("EndpointSlice") if row["name"].startswith(f"default/{WEB}-")]
+    during = [row for row in slices if fault["start"] < row["time"] < fault["end"]]
+    back = [new["time"] for old, new in pairwise(during) if old["ready"] < new["ready"] == len(states)]
+    if len(lost) == 1 and all(renewals) and back:
+        yield {"workload": WEB}, back[0] - renewals[0]["time"]
+
+
+# ── DaemonSets ──
+
+
+def longest_without_agent(tables):
+    """The longest time in which a node was switched on, and no container of the agent ran there and was ready."""
+    agent = tables.manifest(AGENT)
+    if not agent or any(map(_leaves_no_trace, tables.injected)):
+        return
+    has_probe = "readinessProbe" in agent["spec"]["template"]["spec"]["containers"][0]
+    pods, nodes = tables.changes_of("Pod"), tables.changes_of("Node")
+    created, lengths = tables.changes_of("DaemonSet")[0]["time"], []
+    for node in {row["name"] for row in nodes}:
+        runs = [row for row in tables.containers if row["machine"] == node and row["container"] == AGENT]
+        works = [(_ready_at(row, pods) if has_probe else row["start"], row["end"] or math.inf) for row in runs]
+        off = [(row["start"], row["end"]) for row in tables.injected if _is_off(node, row)]
+        since = max(created, min(row["time"] for row in nodes if row["name"] == node))
+        times = [time for span in works + off for time in span if since < time < tables.seconds]
+
+        def lacks(time, spans=works + off):
+            return not any(begins <= time < ends for begins, ends in spans)
+
+        lengths += _longest([since, tables.seconds, *times], lacks)
+    yield {}, max(lengths)
+
+
+def _leaves_no_trace(fault):
+    """The tables lack which taints an agent tolerates, when its container was paused, and when these cut the power."""
+    is_paused = fault["action"] == "pause" and AGENT in fault["targets"]
+    return is_paused or fault["action"] in ("taint", "leave", "loseUnsynced")
+
+
+def _is_off(node, fault):
+    return fault["action"] == "poweroff" and node in fault["targets"].split()
+
+
+def _ready_at(run, pods):
+    reports = (row for row in pods if row["uid"] == run["uid"] and row["restarts"] == run["attempt"])
+    return min(
+        (row["time"] for row in reports if row["readyContainers"] and row["time"] >= run["start"]), default=math.inf
+    )

@@ -1,0 +1,61 @@
+"""The checks agree with their oracle, and the oracle covers the registry and can itself fail."""
+
+from dataclasses import replace
+
+import pytest
+
+from capstan.checkers.registry import CHECKS
+from tests.capstan.checkers.oracle import drawing, judge, limits, plants, promises
+
+CHEAP = 5
+
+
+def test_each_limit_has_a_naive_computation_or_a_reason():
+    listed = [tuple(each.split()) for group in limits.WITHOUT_NAIVE.values() for each in group]
+    assert sorted([*limits.NAIVE, *listed]) == sorted(limits.numeric_options())
+
+
+def test_only_checks_that_exist_are_treated_specially():
+    not_asked = [name for names in promises.NOT_ASKED.values() for name in names]
+    assert {*not_asked, *plants.EDITS, *plants.FASTER, *plants.SHORT_LIMITS, *plants.NOT_DURING_A_CUT} <= set(CHECKS)
+
+
+@pytest.mark.fast(number=CHEAP)
+@pytest.mark.slow
+@pytest.mark.parametrize("number", range(1, 9))
+def test_a_drawn_run(number):
+    judged = judge.judge_run(number)
+    assert judged.mistakes == []
+    assert {sort for sort, _ in judged.counts} >= {"ok", "limits"}
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("first", range(100, 400, 20))
+def test_many_drawn_runs(first):
+    assert {seed: found for seed in range(first, first + 20) if (found := judge.judge(seed).mistakes)} == {}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("check", "outcome", "sort"), [("bound-once", "violated", judge.FALSE), ("availability", "ok", judge.DIFFERING)]
+)
+def test_a_check_that_always_says_the_same_is_found_out(monkeypatch, check, outcome, sort):
+    right = CHECKS[check]
+    wrong = replace(right, judge=lambda run, options: replace(right.judge(run, options), outcome=outcome), vary=None)
+    monkeypatch.setitem(CHECKS, check, wrong)
+    assert {mistake[:2] for mistake in judge.judge_run(CHEAP).mistakes} == {(sort, check)}
+
+
+@pytest.mark.slow
+def test_every_drawn_scenario_is_valid():
+    for seed in range(60):
+        drawing.read(drawing.draw(seed))
+
+
+@pytest.mark.slow
+def test_each_planted_violation_is_found():
+    """It is one test, because each worker would otherwise simulate the stage anew."""
+    stage = judge.stage_of(0)
+    found = {check: list(stage.plants(check)) for check in plants.PLANTED}
+    assert {check: missed for check in found if (missed := [each for each in found[check] if not each.is_found])} == {}
+    assert all({each.place for each in planted} >= {"start", "middle", "end"} for planted in found.values())
