@@ -152,7 +152,8 @@ def _steps(step: Step) -> Iterator[Step]:
                 yield replace(step, steps=(*step.steps[:at], less, *step.steps[at + 1 :]))
     if step.every:
         for repeat in lower(step.repeat or 8, 1, whole=True):
-            yield replace(step, repeat=int(repeat), every=step.every if repeat > 1 else 0.0)
+            fewer = replace(step, repeat=int(repeat))
+            yield fewer if repeat > 1 else replace(fewer, every=0.0, each_time=False, repeat_for=0.0)
     for lasting in lower(step.lasting, 0.05):
         yield replace(step, lasting=round(lasting, 3))
     if step.at is not None:

@@ -18,7 +18,7 @@ from capstan.campaign.reductions import reduced_plans, reduced_scenarios
 from capstan.campaign.result import Result
 from capstan.history.run import Run
 from capstan.scenario.model import Scenario
-from capstan.scenario.time_ranges import with_times_drawn
+from capstan.scenario.ranges import with_draws
 from capstan.scenario.workloads.own_client import program_words
 from capstan.scenario.writer import dump
 
@@ -93,7 +93,7 @@ class Shrinker:
 
         `run` is the case's record, or None for a scenario that a nemesis drew, whose times are fixed already."""
         # Its variants may name the checks and containers that are taken away, and a failing run needs no control.
-        scenario = replace(with_times_drawn(failing.scenario, failing.seed), controls=(), tests=())
+        scenario = replace(with_draws(failing.scenario, failing.seed), controls=(), tests=())
         failing = replace(failing, scenario=replace(scenario, states_timer_phases=True))
         self._best, self._drawn = failing, run is None
         self._deadline = time.monotonic() + self.seconds

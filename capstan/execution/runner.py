@@ -32,9 +32,9 @@ from capstan.nemesis.evidence import confirm_faults, data_path_outages, unexpect
 from capstan.nemesis.timeline import OnSay, Timeline
 from capstan.scenario.cluster_options import inspection
 from capstan.scenario.model import Condition, Scenario, Step
+from capstan.scenario.ranges import with_draws
 from capstan.scenario.semantics import crash_point_waits
 from capstan.scenario.time_limits import with_time_limits
-from capstan.scenario.time_ranges import with_times_drawn
 from capstan.scenario.workloads import own_programs
 from capstan.workloads.runner import WorkloadRunner
 from cluster.base.errors import StatusError, UsageError
@@ -78,7 +78,7 @@ class Runner:
             text = "`disabled` breaks a cluster for good, so it needs a cluster of the run's own"
             raise UsageError(text, place=scenario.place, remedy="run it in a new cluster")
         spec = environment.spec or cluster_spec(scenario, environment)
-        scenario = with_time_limits(with_times_drawn(scenario, seed), spec.profile)
+        scenario = with_time_limits(with_draws(scenario, seed), spec.profile)
         self.world = world
         self.scenario = scenario
         self._began = world.time()
@@ -184,7 +184,7 @@ class Runner:
 
     def continue_as(self, scenario: Scenario) -> None:
         """Goes on with another scenario, whose run would have been the same up to this checkpoint."""
-        scenario = with_times_drawn(scenario, self.context.seed)
+        scenario = with_draws(scenario, self.context.seed)
         self.scenario = scenario = with_time_limits(scenario, self.context.spec.profile)
         self.secrets = known_secrets.of_scenario(scenario)
         for context in self.context.clusters():
@@ -647,6 +647,7 @@ def _estimated_duration(scenario: Scenario) -> float:
             seconds += wait + step.after + (step.at or 0.0) + step.lasting + float(step.args.get("for") or 0.0)
             seconds += crash_point_waits(step) or step.time_limit or 0.0
             seconds += total(step.steps) + step.every * step.repeat + (step.within if step.until else 0.0)
+            seconds += step.repeat_for or (wait * step.repeat if step.each_time else 0.0)
         return seconds
 
     steady, start = scenario.steady, 60.0 + sum(each.within for each in scenario.shape.charts)

@@ -16,6 +16,7 @@ from capstan.execution.conditions import pod_answers
 from capstan.execution.host_names import addresses_of
 from capstan.execution.recording.observer import Observer, leader_of
 from capstan.scenario.model import PodQuery, Target, TargetTerm
+from capstan.scenario.ranges import Range
 from capstan.scenario.targets.target import LEASES, describe, is_selector, may_be_pod, or_pod, parse
 from cluster.api.coordination.holder import holder_of
 from cluster.api.coordination.holding_pods import holding_pods, leases_named
@@ -489,7 +490,9 @@ _OF_PODS = ("pod", "pods", "pods-on", "node-of", "zone-of", "nodes-of")
 def select_amount(names: list[str], target: Target, rng: Random) -> list[str]:
     """Pick as many of the names as the target says, in their order. UsageError if that is none, or more than there
     are."""
-    count = len(names)
+    count, share = len(names), target.number
+    if isinstance(share, Range):
+        share = rng.randint(round(100 * share.start), round(100 * share)) / 100
     match target.amount:
         case "all":
             return names
@@ -500,13 +503,13 @@ def select_amount(names: list[str], target: Target, rng: Random) -> list[str]:
         case "at-most":
             wanted = min(count, int(target.number))
         case "share-rounded-down":
-            wanted = max(1, math.floor(round(target.number * count, 9)))
+            wanted = max(1, math.floor(round(share * count, 9)))
         case "share":
             wanted = max(1, math.floor(target.number * count + 0.5))
         case "up-to":
             wanted = rng.randint(1, max(1, math.floor(target.number * count)))
         case "share-rounded-up":
-            wanted = _rounded_up(target.number, count)
+            wanted = _rounded_up(share, count)
         case "up-to-rounded-up":
             wanted = rng.randint(1, _rounded_up(target.number, count))
         case "some":

@@ -128,26 +128,33 @@ class Timeline:
 
     async def _begin(self, step: Step, path: str) -> None:
         """Begin one entry. Returns when the next one may begin."""
-        if step.when is not None and not await self.conditions.wait_for_known(step.when, step.within):
-            text = f"{step.action} was left out: not within {step.within:g} s: {step.when.text}"
-            self.conditions.record(step.when, text, step.place, self._outcome_of_miss(step))
+        if not await self._wait_for_when(step):
             return
+        last = asyncio.get_running_loop().time() + (step.repeat_for or math.inf)
         if step.blocking:
-            await self._run_to_end(step, path)
+            await self._run_to_end(step, path, last)
         elif step.every > 0:
             await self._run_once(step, f"{path}#0")
             ends = step.repeat > 0 or step.until is not None
-            self._spawn(self._repeat(step, path), self._tasks if ends else self._repeating, path)
+            self._spawn(self._repeat(step, path, last), self._tasks if ends else self._repeating, path)
         elif step.action in BACKGROUND_ACTIONS:
             self._background[step.name] = self._spawn(self._run_once(step, path), self._tasks, path)
         else:
             await self._run_once(step, path)
 
-    async def _run_to_end(self, step: Step, path: str) -> None:
+    async def _wait_for_when(self, step: Step) -> bool:
+        """Returns whether the entry may begin."""
+        if step.when is None or await self.conditions.wait_for_known(step.when, step.within):
+            return True
+        text = f"{step.action} was left out: not within {step.within:g} s: {step.when.text}"
+        self.conditions.record(step.when, text, step.place, self._outcome_of_miss(step))
+        return False
+
+    async def _run_to_end(self, step: Step, path: str, last: float) -> None:
         """Returns when the last repetition is over, and every fault of the entry that has a `for` is undone."""
         await self._run_once(step, f"{path}#0" if step.every else path)
         if step.every:
-            await self._repeat(step, path)
+            await self._repeat(step, path, last)
         await self._wait_for_tasks(path)
 
     async def _wait_for_tasks(self, path: str) -> None:
@@ -155,9 +162,9 @@ class Timeline:
         while own := [task for task in self._tasks if f"{task.get_name()}/".startswith(inside)]:
             await asyncio.wait(own)
 
-    async def _repeat(self, step: Step, path: str) -> None:
+    async def _repeat(self, step: Step, path: str, last: float) -> None:
         """Repeat an entry `repeat` times or `until` its condition holds. After `within` seconds without that, the
-        outcome is unknown and it is no longer repeated."""
+        outcome is unknown and it is no longer repeated. No repetition begins at the time `last` or later."""
         loop = asyncio.get_running_loop()
         count, end = 1, loop.time() + step.within
         while step.repeat == 0 or count < step.repeat:
@@ -168,6 +175,8 @@ class Timeline:
             elif loop.time() >= end:
                 text = f"{step.action} is no longer repeated: not within {step.within:g} s: {step.until.text}"
                 self.conditions.record(step.until, text, step.place, "unknown")
+                return
+            if (step.each_time and not await self._wait_for_when(step)) or loop.time() >= last:
                 return
             await self._run_once(step, f"{path}#{count}")
             count += 1
@@ -224,6 +233,7 @@ class Timeline:
                 act.drawn.update(self._of_turns(path))
                 if step.same_targets:
                     act.drawn.update(self._drawn.get(f"{parent}/{number - 1}", {}))
+                    act.drawn.update(self._drawn.get(f"{parent}/{number}", {}))
                 self._drawn[f"{parent}/{number}"] = act.drawn
                 await (self._sweep if step.args.get("upTo") else self._run_action)(step, act, path)
 

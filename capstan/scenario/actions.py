@@ -39,7 +39,7 @@ class FieldSpec:
     most: float | None = None
     """The largest value, and of a signed duration the smallest too. A duration without one may be `LONGEST`."""
     takes_range: bool = False
-    """Whether this duration may be a range, from which each seed draws."""
+    """Whether the value may be a range, from which each seed draws."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,7 +185,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "network",
         {
             **LINK_FIELDS,
-            "probability": FieldSpec("share", "probability for each message", 1.0, short=True),
+            "probability": FieldSpec("share", "probability for each message", 1.0, short=True, takes_range=True),
             "correlation": CORRELATION,
         },
         reversible=True,
@@ -195,7 +195,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "network",
         {
             **LINK_FIELDS,
-            "probability": FieldSpec("share", "probability for each message", 1.0, short=True),
+            "probability": FieldSpec("share", "probability for each message", 1.0, short=True, takes_range=True),
             "spread": FieldSpec("duration", "longest delay of the copy", 0.05),
             "correlation": CORRELATION,
         },
@@ -217,7 +217,7 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "network",
         {
             **LINK_FIELDS,
-            "probability": FieldSpec("share", "probability for each message", 1.0, short=True),
+            "probability": FieldSpec("share", "probability for each message", 1.0, short=True, takes_range=True),
             "correlation": CORRELATION,
         },
         reversible=True,
@@ -375,12 +375,12 @@ ACTIONS: Mapping[str, ActionSpec] = {
         "container",
         {
             "targets": _targets_field("pods, or workers, which get a pod for it"),
-            "cpu": FieldSpec("cores", "such as 0.5 or 500m", 0.0, least=0, most=64),
-            "memory": FieldSpec("bytes", "such as 256Mi", 0.0, most=1e12),
-            "disk": FieldSpec("bytes", "ephemeral storage, such as 2Gi", 0.0, most=1e14),
+            "cpu": FieldSpec("cores", "such as 0.5 or 500m", 0.0, least=0, most=64, takes_range=True),
+            "memory": FieldSpec("bytes", "such as 256Mi", 0.0, most=1e12, takes_range=True),
+            "disk": FieldSpec("bytes", "ephemeral storage, such as 2Gi", 0.0, most=1e14, takes_range=True),
             "volume": FieldSpec("word", "the emptyDir that `disk` fills; default: the container's own files", ""),
             **{
-                f"{name}Percent": FieldSpec("integer", f"`{name}` in percent", 0, least=0, most=1000)
+                f"{name}Percent": FieldSpec("integer", f"`{name}` in percent", 0, least=0, most=1000, takes_range=True)
                 for name in ("cpu", "memory", "disk")
             },
             "upToAllocatable": FieldSpec("flag", "take no more memory than the node has allocatable", False),

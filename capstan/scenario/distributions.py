@@ -13,7 +13,7 @@ from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
-from capstan.scenario import time_ranges
+from capstan.scenario import ranges
 from capstan.scenario.actions import LONGEST
 from capstan.scenario.yaml_source import YamlPart, suggest
 from cluster.base import units
@@ -48,9 +48,9 @@ def read(part: YamlPart, folder: Path | None, inputs: Inputs) -> Distribution:
         return _named(part.fields(), folder, inputs)
     if not part.text:
         raise UsageError("a time is missing", remedy=_EXAMPLES)
-    if time_ranges.SEPARATOR not in part.text:
+    if ranges.SEPARATOR not in part.text:
         return constant(_seconds(part.text))
-    found = time_ranges.parse_range(part.text)
+    found = ranges.parse_range(part.text)
     return uniform(found.start, _limited(float(found)))
 
 
@@ -181,7 +181,7 @@ def distribution_to_data(found: Distribution) -> Any:
     if found.name == "constant":
         return units.format_duration(found.mean)
     if found.name == "uniform":
-        return time_ranges.format_time(time_ranges.TimeRange(found.least, found.most))
+        return ranges.format_range(ranges.Range(found.least, found.most), units.format_duration)
     return _as_mapping(found)
 
 

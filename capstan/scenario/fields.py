@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Any
 
 from capstan.federation.scenario import members as federation
-from capstan.scenario import distributions, time_ranges
+from capstan.scenario import distributions, ranges
 from capstan.scenario.actions import LONGEST, FieldSpec
 from capstan.scenario.cluster_options import apiserver_load, own_times, scheduler_file
 from capstan.scenario.conditions import condition
@@ -48,6 +48,8 @@ _NUMBER = re.compile(r"[+-]?\d{1,15}(\.\d+)?([eE][+-]?\d{1,2})?", re.ASCII)
 def parse_field(spec: FieldSpec, part: YamlPart, reading: ParseContext) -> Any:
     """What the part means as a field of that type; WRONG after a problem was noted."""
     try:
+        if spec.takes_range and spec.type != "duration" and ranges.SEPARATOR in (part.text or ""):
+            return _range(spec, part, reading)
         value = _READERS[spec.type](spec, part, reading)
         _check_bounds(spec, value, part)
         return value
@@ -57,6 +59,18 @@ def parse_field(spec: FieldSpec, part: YamlPart, reading: ParseContext) -> Any:
         else:
             reading.problems.add_error(part, error)
         return INVALID
+
+
+def _range(spec: FieldSpec, part: YamlPart, reading: ParseContext) -> ranges.Range:
+    first, _, last = (part.text or "").partition(ranges.SEPARATOR)
+    ends = []
+    for text in (first, last):
+        end = part.with_text(text.strip())
+        ends.append(_READERS[spec.type](spec, end, reading))
+        _check_bounds(spec, ends[-1], end)
+    if ends[0] > ends[1]:
+        raise UsageError(f"the range {part.text!r} ends before it starts", remedy="write the smaller value first")
+    return ranges.Range(*ends)
 
 
 def _check_bounds(spec: FieldSpec, value: Any, part: YamlPart) -> None:
@@ -156,12 +170,12 @@ def _groups(_: FieldSpec, part: YamlPart, reading: ParseContext) -> tuple[tuple[
 
 def _duration(spec: FieldSpec, part: YamlPart, _: ParseContext) -> float:
     text = _text(part, "a duration")
-    if time_ranges.SEPARATOR not in text:
+    if ranges.SEPARATOR not in text:
         return units.parse_duration(text, signed=spec.signed)
     if not spec.takes_range:
-        remedy = "write one duration; only `at`, `after`, `for` and `wait` take a range"
+        remedy = "write one duration; of the times, only `at`, `after`, `for` and `wait` take a range"
         raise UsageError(f"{text!r} is a range, which this field does not take", remedy=remedy)
-    return time_ranges.parse_range(text)
+    return ranges.parse_range(text)
 
 
 def _share(_: FieldSpec, part: YamlPart, __: ParseContext) -> float:

@@ -147,7 +147,7 @@ def _parse_resources(
 
         return chaosmesh_reader.read(text, place, objects, url)
     if "litmuschaos.io" in groups or ("argoproj.io" in groups and "litmuschaos" in text):
-        from capstan.scenario.importers import litmus
+        from capstan.scenario.importers.litmus import reader as litmus
 
         return litmus.read(text, place, objects)
     return None

@@ -59,7 +59,8 @@ class Target:
     it, `amount` how many of the rest: "all"; "one", "count" (`number`), "share" (`number` of 1), "up-to" (at least one
     and at most the share `number`), "some" (a random subset that is not empty), "minority", "majority", chosen at
     random. "share-rounded-up" and "up-to-rounded-up" round as Chaos Mesh does, and "share-rounded-down" as Litmus does;
-    "at-most" is `number`, or all if there are fewer. `on`: only what is on these machines is included."""
+    "at-most" is `number`, or all if there are fewer. `on`: only what is on these machines is included. The
+    `number` of a share that is rounded up or down may be a `ranges.Range`."""
 
     text: str
     """As it was written, for reports."""
@@ -122,7 +123,7 @@ class Step:
     steps: tuple[Step, ...] = ()
     blocking: bool = False
     same_targets: bool = False
-    """A target that the previous entry has too means what it meant there, and is not drawn again."""
+    """A target that the previous entry or repetition has too means what it meant there, and is not drawn again."""
     cluster: str = ""
     """The member of a federation in which it is carried out. It is empty for the hub."""
     may_miss: bool = False
@@ -131,6 +132,12 @@ class Step:
     """The `within` that limits the action itself, as that of a `drain` does. With None the action has its default."""
     one_by_one: bool = False
     """A `sequence` is carried out once for each pod or machine of its first target."""
+    pick_one: bool = False
+    """Each seed carries out one of the entries of a `parallel`."""
+    each_time: bool = False
+    """Each repetition waits for `when`, and they end with the first that waits in vain."""
+    repeat_for: float = 0.0
+    """No repetition begins so many seconds after the first, or later. With 0 there is no such limit."""
     states_within: bool = field(default=False, compare=False)
     """Whether the file states `within`. The default grows with the profile (time_limits.py), and a stated one stays."""
 

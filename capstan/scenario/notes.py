@@ -7,9 +7,9 @@ from capstan.scenario.actions import ACTIONS
 from capstan.scenario.cluster_options.own_times import added_on_processes
 from capstan.scenario.guesses import guess_notes
 from capstan.scenario.model import Scenario, Step, Target
+from capstan.scenario.ranges import ranged_steps
 from capstan.scenario.semantics import possible_worlds, walk_steps
 from capstan.scenario.targets.semantics import ignored_fields
-from capstan.scenario.time_ranges import ranged_steps
 from capstan.scenario.workloads import http_options
 from capstan.scenario.yaml_source import suggest
 from cluster.api.kinds import lookup

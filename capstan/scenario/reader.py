@@ -30,6 +30,7 @@ from capstan.scenario.model import (
     Workload,
 )
 from capstan.scenario.parse_context import CheckSchemas, ParseContext
+from capstan.scenario.ranges import drawing_steps
 from capstan.scenario.sections import (
     CHECK,
     CLUSTER,
@@ -41,7 +42,6 @@ from capstan.scenario.sections import (
     WORKLOAD,
     WORKLOADS,
 )
-from capstan.scenario.time_ranges import ranged_steps
 from capstan.scenario.yaml_source import FileError, YamlPart, suggest
 from cluster.api.kubelet_settings import settings_of
 from cluster.api.validation.formats import label_value
@@ -163,8 +163,8 @@ def entry(text: str, shape: ClusterShape, place: str = "entry") -> Scenario:
         place, place, text, shape=shape, timeline=steps, seconds=semantics.minimum_duration(steps), settle=0.0
     )
     semantics.validate_timeline(scenario, reading)
-    if any(ranged_steps(steps)):
-        reading.problems.add(part, "only a scenario draws a time from a range", "write one duration")
+    if any(drawing_steps(steps)):
+        reading.problems.add(part, "only a scenario draws from a range or a `pickOne`", "write one value or entry")
     if reading.problems.found:  # of a list that the file does not have
         problems = [(str(e.args[0]).removeprefix("[0]").lstrip(".: "), e.remedy) for _, e in reading.problems.found]
         raise FileError(UsageError(text, place=place, remedy=remedy) for text, remedy in problems)

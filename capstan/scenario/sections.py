@@ -279,13 +279,16 @@ STEP: Mapping[str, FieldSpec] = {
     "every": FieldSpec("duration", "interval at which the action is repeated", 0.0),
     "repeat": FieldSpec("integer", "number of times in all (with `every`)", 0, most=100_000),
     "until": FieldSpec("condition", "condition that ends the repetition (with `every`)"),
+    "repeatFor": FieldSpec("duration", "time after which no more repetitions begin (with `repeat`)", 0.0),
+    "eachTime": FieldSpec("flag", "each repetition waits for `when` too; they end if one waits in vain", False),
     "chance": FieldSpec("share", "probability that the action happens at all", 1.0),
     "blocking": FieldSpec(
         "flag", "the next entry begins after the last repetition and its `for`, or after a drain's evictions", False
     ),
     "mayMiss": FieldSpec("flag", "it and the entries inside may hit nothing, if some fault of the run hits", False),
     "oneByOne": FieldSpec("flag", "a `sequence` is done for each pod or machine of its first target in turn", False),
-    "sameTargets": FieldSpec("flag", "a target that the previous entry has too is not drawn again", False),
+    "pickOne": FieldSpec("flag", "each seed carries out just one of the entries of a `parallel`", False),
+    "sameTargets": FieldSpec("flag", "a target of the previous entry or repetition is not drawn again", False),
     "cluster": FieldSpec("word", "member of a federation in which the entry is carried out; default: the hub", ""),
 }
 """What every entry of a timeline may have beside its action."""

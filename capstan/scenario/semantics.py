@@ -4,6 +4,7 @@ have something to look at, entries that come before the end.
 Only what follows from the file itself is judged here.
 """
 
+import math
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 
@@ -203,7 +204,7 @@ def _step_interval(step: Step, last: float) -> tuple[float, float]:
     elif step.action == "wait":
         inside = float(step.args.get("for") or 0.0)
     strikes = max(step.repeat, 1) - 1
-    return begins, begins + strikes * step.every + max(inside, step.lasting)
+    return begins, begins + min(strikes * step.every, step.repeat_for or math.inf) + max(inside, step.lasting)
 
 
 def _targets(scenario: Scenario, reading: ParseContext) -> None:

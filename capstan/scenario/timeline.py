@@ -31,7 +31,12 @@ def steps(part: YamlPart, reading: ParseContext) -> tuple[Step, ...]:
         return ()
     read = [_step(item, reading) for item in part.items()]
     for item, before, step in zip(part.items(), [None, *read], read, strict=False):
-        if step is not None and step.same_targets and not _target_texts(step) & _target_texts(before):
+        if (
+            step is not None
+            and step.same_targets
+            and not step.every
+            and not _target_texts(step) & _target_texts(before)
+        ):
             text = "sameTargets, and the previous entry has none of these targets"
             reading.problems.add(item, text, "write the target as it stands there")
     return tuple(step for step in read if step is not None)
@@ -87,6 +92,9 @@ def _entry(name: str, given: Mapping[str, YamlPart], part: YamlPart, reading: Pa
         blocking=read.get("blocking", False),
         same_targets=read.get("sameTargets", False),
         one_by_one=read.get("oneByOne", False),
+        pick_one=read.get("pickOne", False),
+        each_time=read.get("eachTime", False),
+        repeat_for=read.get("repeatFor", 0.0),
         cluster=reading.cluster,
         may_miss=read.get("mayMiss", False),
         time_limit=read.get("within") if action.gives_up and "when" not in read else None,
@@ -104,9 +112,8 @@ def _entry(name: str, given: Mapping[str, YamlPart], part: YamlPart, reading: Pa
 
 def first_target(sequence: Step) -> Target | None:
     """Returns the target whose pods or machines take turns under `oneByOne`."""
-    return next(
-        (each for step in sequence.steps for each in step.args.get("targets") or step.args.get("from") or ()), None
-    )
+    entries = (*sequence.steps, *(inner for step in sequence.steps if step.pick_one for inner in step.steps))
+    return next((each for step in entries for each in step.args.get("targets") or step.args.get("from") or ()), None)
 
 
 def _check_question(step: Step, part: YamlPart, reading: ParseContext) -> None:
@@ -206,6 +213,12 @@ def _agree(step: Step, common: Mapping[str, YamlPart], action: ActionSpec, readi
     for key in ("repeat", "until"):
         if key in common and not step.every:
             reading.problems.add(common[key], f"{key} without `every`", "every: 5s says how often")
+    if step.repeat_for and not step.repeat:
+        reading.problems.add(common["repeatFor"], "repeatFor without `repeat`", "add the greatest number of times")
+    if step.each_time and (step.when is None or not step.every):
+        reading.problems.add(common["eachTime"], "eachTime needs `when` and `every`", "add them, or leave it out")
+    if step.pick_one and step.action != "parallel":
+        reading.problems.add(common["pickOne"], "pickOne has no entries to pick from", "put it beside a `parallel`")
     if step.blocking and step.every and not step.repeat and step.until is None:
         reading.problems.add(common["blocking"], "blocking, and repeated without an end", "add `repeat` or `until`")
     if step.blocking and action.reversible and not step.lasting and not action.gives_up:

@@ -23,6 +23,7 @@ from capstan.scenario.model import (
     Target,
     Workload,
 )
+from capstan.scenario.ranges import Range, format_range
 from capstan.scenario.sections import (
     APISERVER,
     CHART,
@@ -42,12 +43,19 @@ from capstan.scenario.sections import (
     WORKLOADS,
 )
 from capstan.scenario.time_limits import awaits_failover
-from capstan.scenario.time_ranges import format_time
 from cluster.base.units import format_duration, format_number, format_share, format_size
 from cluster.config.cluster_names import HUB
 from cluster.config.timers import as_written
 
-STEP_NAMES = {"for": "lasting", "sameTargets": "same_targets", "mayMiss": "may_miss", "oneByOne": "one_by_one"}
+STEP_NAMES = {
+    "for": "lasting",
+    "sameTargets": "same_targets",
+    "mayMiss": "may_miss",
+    "oneByOne": "one_by_one",
+    "pickOne": "pick_one",
+    "eachTime": "each_time",
+    "repeatFor": "repeat_for",
+}
 """Keys of an entry that `Step` names otherwise."""
 
 
@@ -201,11 +209,14 @@ def _check(check: CheckSpec) -> Any:
 
 def _fields(specs: Mapping[str, FieldSpec], values: Mapping[str, Any]) -> dict[str, Any]:
     """Those that do not stand at their default."""
-    return {
-        name: _WRITERS.get(spec.type, _bare)(values[name])
-        for name, spec in specs.items()
-        if name in values and values[name] != spec.default and values[name] is not None
-    }
+    found = {}
+    for name, spec in specs.items():
+        value, write = values.get(name), _WRITERS.get(spec.type, _bare)
+        if isinstance(value, Range):  # it equals the default if its end does
+            found[name] = format_range(value, _number if spec.type == "integer" else write)
+        elif value is not None and value != spec.default:
+            found[name] = write(value)
+    return found
 
 
 def _bare(value: Any) -> Any:
@@ -234,7 +245,7 @@ _WRITERS: Mapping[str, Callable[[Any], Any]] = {
     "target": lambda target: target.text,
     "targets": _targets,
     "groups": lambda groups: [_targets(group) for group in groups],
-    "duration": format_time,
+    "duration": format_duration,
     "timers": lambda timers: as_written(timers, format_duration),
     "share": format_share,
     "bytes": lambda size: format_size(size) if size == int(size) else format_number(size),

@@ -78,6 +78,10 @@ class YamlPart:
             return None
         return "" if self.is_null else str(self.node.value)
 
+    def with_text(self, text: str) -> YamlPart:
+        """Returns a word in the place of this part, such as one end of its range."""
+        return YamlPart(yaml.ScalarNode("tag:yaml.org,2002:str", text), self.file, self.line, self.path, self.rules)
+
     def describe_type(self) -> str:
         """What it is, in words."""
         return "a mapping" if self.is_mapping else "a list" if self.is_list else "nothing" if self.is_null else "a word"

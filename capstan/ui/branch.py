@@ -11,8 +11,8 @@ from dataclasses import replace
 from capstan.history.run import Run
 from capstan.nemesis.timeline import BACKGROUND_ACTIONS
 from capstan.scenario.model import Condition, Scenario, Step
+from capstan.scenario.ranges import with_draws
 from capstan.scenario.semantics import minimum_duration, walk_steps
-from capstan.scenario.time_ranges import with_times_drawn
 from cluster.base.errors import UsageError
 
 AFTERMATH = 3.0
@@ -27,7 +27,7 @@ def branch(scenario: Scenario, run: Run, time: float, strike: Step) -> Scenario:
     if not began <= time < ended:
         raise UsageError(f"{time:.2f} s is outside of the timeline", remedy=f"choose {began:.2f} s to {ended:.2f} s")
     at = math.ceil((time - began) * 1000) / 1000
-    scenario = with_times_drawn(scenario, run.meta.seed)
+    scenario = with_draws(scenario, run.meta.seed)
     scenario = replace(scenario, timer_phases=run.meta.timer_phases)
     steps = _Cutter(run, began, at).cut(scenario.timeline, 0.0, (replace(strike, at=at),))
     # A run looks up what may have "changed" before each fault, also for the conditions of entries that come later.

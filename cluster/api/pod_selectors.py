@@ -3,7 +3,8 @@
 A plus may stand for the comma, because a comma separates targets. `NAMESPACE/` alone means all pods there. A prefix
 with a dot belongs to the label's key, as in `example.com/app=web`. `!=` negates a term, and the value `*` stands for
 any. A key that begins with a dot is a field of the pod, as in `.status.phase=Running` or `.metadata.annotations.KEY=V`.
-`.controller.kind` and `.controller.name` are those of the owner that controls the pod.
+`.controller.kind` and `.controller.name` are those of the owner that controls the pod, and `.deployment` names the
+Deployment behind its ReplicaSet.
 A semicolon joins such texts to one that selects the pods of all of them, as in `shop/app=web;bank/app=web`.
 """
 
@@ -51,7 +52,16 @@ def _field(obj: Mapping[str, Any], key: str) -> str | None:
         return annotations_of(obj).get(key.removeprefix(ANNOTATION))
     if key.startswith(_CONTROLLER):
         return (controller_of(obj) or {}).get(key.removeprefix(_CONTROLLER))
+    if key == ".deployment":
+        return _deployment_of(obj)
     return field_text(obj, key[1:])
+
+
+def _deployment_of(pod: Mapping[str, Any]) -> str | None:
+    """A Deployment names each ReplicaSet after itself and the hash that the pods carry as a label."""
+    owner, ending = controller_of(pod) or {}, f"-{labels_of(pod).get('pod-template-hash', '')}"
+    name = str(owner.get("name", ""))
+    return name.removesuffix(ending) if owner.get("kind") == "ReplicaSet" and name.endswith(ending) else None
 
 
 def union_of(selector: str) -> str:

@@ -13,7 +13,7 @@ from capstan.cli.main import main
 from capstan.execution.runner import simulate
 from capstan.hunt.realizing import for_seed
 from capstan.scenario import reader, writer
-from capstan.scenario.time_ranges import with_times_drawn
+from capstan.scenario.ranges import with_draws
 from cluster.base.errors import UsageError
 
 SEEDS = range(200)
@@ -193,17 +193,17 @@ RANGES = {
 
 def test_each_seed_draws_its_times_from_the_ranges():
     scenario = read(RANGES)
-    drawn = [with_times_drawn(scenario, seed).timeline for seed in SEEDS]
+    drawn = [with_draws(scenario, seed).timeline for seed in SEEDS]
     assert distance([first.at for first, _ in drawn], uniform(1, 2)) < CRITICAL
     assert distance([first.lasting for first, _ in drawn], uniform(0.1, 0.3)) < CRITICAL
     assert distance([inner.steps[0].args["for"] for _, inner in drawn], uniform(0, 1)) < CRITICAL
     assert distance([inner.steps[1].after for _, inner in drawn], uniform(1, 1.5)) < CRITICAL
-    assert with_times_drawn(read(writer.dump(scenario)), 7).timeline[0].at == drawn[7][0].at
+    assert with_draws(read(writer.dump(scenario)), 7).timeline[0].at == drawn[7][0].at
 
 
 def test_a_run_strikes_at_the_drawn_times():
     scenario = read(RANGES)
-    run, (first, _) = simulate(scenario, 5), with_times_drawn(scenario, 5).timeline
+    run, (first, _) = simulate(scenario, 5), with_draws(scenario, 5).timeline
     assert run.strikes[0].since - run.meta.phases["timeline"][0] == pytest.approx(first.at)
     assert run.strikes[0].until - run.strikes[0].since == pytest.approx(first.lasting)
 

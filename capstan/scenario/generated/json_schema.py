@@ -6,7 +6,7 @@ Must not say more than the tables do: an editor helps with it, but the reader is
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from capstan.scenario import time_ranges
+from capstan.scenario import ranges
 from capstan.scenario.actions import ACTIONS, ActionSpec, FieldSpec
 from capstan.scenario.conditions.subjects import SUBJECTS
 from capstan.scenario.parse_context import CheckSchemas
@@ -124,7 +124,8 @@ def _field(name: str, spec: FieldSpec) -> Schema:
 def _special(name: str, spec: FieldSpec) -> Schema | None:
     """Fields that have a form of their own."""
     if spec.takes_range:
-        return {"anyOf": [{"$ref": "#/definitions/duration"}, {"type": "string", "pattern": time_ranges.PATTERN}]}
+        pattern = ranges.PATTERN if spec.type == "duration" else ranges.PATTERN_OF_NUMBERS
+        return {"anyOf": [_TYPES[spec.type](spec), {"type": "string", "pattern": pattern}]}
     if name == "capstan":
         return {"const": FORMAT}
     if spec is TOP["cluster"]:  # elsewhere it names a member

@@ -130,10 +130,9 @@ def _type(spec: FieldSpec) -> str:
     if spec.choices:
         choices = [_code(choice) for choice in spec.choices]
         return f"any of {', '.join(choices)}" if spec.type == "words" else in_series(choices, "or")
-    if spec.takes_range:
-        return "duration or range"
     bounds = (("from", spec.least), ("up to", spec.most))
-    return " ".join([spec.type, *(f"{word} {format_bound(spec, bound)}" for word, bound in bounds if bound)])
+    kind = f"{spec.type} or range" if spec.takes_range else spec.type
+    return " ".join([kind, *(f"{word} {format_bound(spec, bound)}" for word, bound in bounds if bound)])
 
 
 def _fields(specs: Mapping[str, FieldSpec]) -> str:

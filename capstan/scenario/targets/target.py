@@ -19,6 +19,7 @@ from dataclasses import dataclass, replace
 from typing import Literal
 
 from capstan.scenario.model import Target, TargetTerm
+from capstan.scenario.ranges import SEPARATOR, Range
 from capstan.scenario.targets import pod_query
 from cluster.api.pod_selectors import TERM, split_namespace, union_of
 from cluster.base.errors import UsageError
@@ -151,6 +152,7 @@ AMOUNTS: Mapping[str, str] = {
     "up to P%": "a random number of them, at least one and at most that share: `up to 40% of workers`",
     "P% rounded up": "the same two, rounded up: `30% rounded up of workers`, `up to 30% rounded up of workers`",
     "P% rounded down": "that share, rounded down, at least one: `50% rounded down of workers`",
+    "P%..Q% rounded down": "a whole percentage, drawn anew each time; `rounded up` works too",
     "some": "a random subset that is not empty",
     "minority": "the largest number that is less than half",
     "majority": "the smallest number that is more than half",
@@ -167,7 +169,8 @@ _SHOWN = re.compile(r"[^\W\d]\w*=[-\w.:/]+([+][^\W\d]\w*=[-\w.:/]+)*")
 _PODS = re.compile(rf"[-a-z0-9]+/|([-a-z0-9]+/)?{TERM}([+]{TERM})*", re.ASCII)
 _UNION = re.compile(union_of(_PODS.pattern), re.ASCII)
 _AMOUNT = re.compile(
-    r"((?:up to )?\d+(?:\.\d+)?%(?: rounded (?:up|down))?|(?:at most )?\d+|[A-Za-z]+)\s+of\s+(.+)", re.ASCII | re.DOTALL
+    r"((?:up to |\d+%\.\.)?\d+(?:\.\d+)?%(?: rounded (?:up|down))?|(?:at most )?\d+|[A-Za-z]+)\s+of\s+(.+)",
+    re.ASCII | re.DOTALL,
 )
 _MACHINE = re.compile(r"machines?\s+of\s+(.+)", re.ASCII | re.DOTALL)
 _THE_POD = re.compile(r"the pod(?: of (?:pods:)?(\S+))?")
@@ -217,6 +220,11 @@ def parse_amount(word: str, written: str) -> tuple[str, float]:
     """`Target.amount` and `Target.number` of "one", "2", "50%", "up to 40%"; `written` is quoted in the UsageError."""
     if word.startswith("at most ") and word.removeprefix("at most ").isdecimal():
         return "at-most", parse_amount(word.removeprefix("at most "), written)[1]
+    if SEPARATOR in word:
+        match = re.fullmatch(r"(\d{1,3})%\.\.(\d{1,3})% rounded (up|down)", word, re.ASCII)
+        if match is None or not int(match[1]) < int(match[2]) <= 100:
+            raise UsageError(f"{word} is no range of shares in {written!r}", remedy="such as 25%..50% rounded down")
+        return f"share-rounded-{match[3]}", Range(int(match[1]) / 100, int(match[2]) / 100)
     if match := re.fullmatch(r"(\d+(?:\.\d+)?%) rounded down", word, re.ASCII):
         return "share-rounded-down", parse_amount(match[1], written)[1]
     if match := re.fullmatch(r"(up to )?(\d+(?:\.\d+)?)%( rounded up)?", word, re.ASCII):

@@ -6,6 +6,7 @@ Must not make what the reader would refuse: a target that the cluster does not h
 from dataclasses import replace
 from typing import Any
 
+from hypothesis import assume
 from hypothesis import strategies as st
 
 from capstan.scenario import limits
@@ -23,11 +24,11 @@ from capstan.scenario.model import (
     Step,
     Workload,
 )
+from capstan.scenario.ranges import Range
 from capstan.scenario.sections import READS, STORE_OPTIONS, WORKLOADS
 from capstan.scenario.targets.kinds import ON_MEMBERS, ON_WORKERS
 from capstan.scenario.targets.semantics import _FIELDS_OF_WAYS, MIN_SHAPE_SIZES, OVERLAPPING
 from capstan.scenario.targets.target import parse as target
-from capstan.scenario.time_ranges import TimeRange
 from cluster.base.distributions import Distribution, constant, uniform
 from cluster.config.spec import ADDONS, ALL_STORE_FLAGS
 
@@ -60,7 +61,7 @@ SECONDS = st.one_of(
 )
 SHARES = st.one_of(st.sampled_from([0.0, 0.3, 0.29, 1.0]), st.floats(0, 1, allow_nan=False))
 BOUNDS = st.tuples(SECONDS, SECONDS).map(sorted)
-TIMES = st.one_of(SECONDS, BOUNDS.map(lambda bounds: TimeRange(*bounds)))
+TIMES = st.one_of(SECONDS, BOUNDS.map(lambda bounds: Range(*bounds)))
 
 
 def _targets(action: str, name: str) -> st.SearchStrategy[Any]:
@@ -324,4 +325,5 @@ def scenarios(draw: st.DrawFn) -> Scenario:
         (check,),
         timer_phases=draw(st.sampled_from(["drawn", "shared"])),
     )
+    assume(not any(inspection.refusals(drawn)))  # such as a `loseDisk` beside a `restore`
     return replace(drawn, worlds=("sim", "proc")) if any(inspection.users(drawn)) else drawn

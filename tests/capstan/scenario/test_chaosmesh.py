@@ -103,7 +103,7 @@ SELECTED = [
     ),
     (
         {"mode": "random-max-percent", "value": "40", **{"selector": PODS["selector"]}},
-        "up to 40% rounded up of pods:default/app=web",
+        "0%..40% rounded up of pods:default/app=web",
     ),
 ]
 
@@ -344,10 +344,36 @@ def test_schedules(when: str, every: str) -> None:
     assert timeline("Schedule", spec) == [{"restart": "one of kind:store", "after": every, "every": every, "repeat": 3}]
 
 
-def test_a_schedule_that_forbids_overlaps_skips_its_turns() -> None:
-    failure = {"action": "pod-failure", "duration": "12s", **PODS}
-    [entry] = timeline("Schedule", {"schedule": "@every 5s", "type": "PodChaos", "podChaos": failure})
-    assert (entry["after"], entry["every"]) == ("5s", "15s")
+@pytest.mark.parametrize(
+    ("duration", "more", "every"),
+    [
+        ("4s", {}, "5s"),
+        ("5s", {}, "5.1s"),
+        ("12s", {}, "12100ms"),
+        ("12s", {"startingDeadlineSeconds": 3}, "12100ms"),
+        ("12s", {"startingDeadlineSeconds": 1}, "15s"),
+        ("12s", {"concurrencyPolicy": "Allow"}, "5s"),
+    ],
+)
+def test_a_schedule_makes_up_for_a_missed_turn_unless_that_is_too_late(duration, more, every) -> None:
+    failure = {"action": "pod-failure", "duration": duration, **PODS}
+    [entry] = timeline("Schedule", {"schedule": "@every 5s", "type": "PodChaos", "podChaos": failure, **more})
+    assert (entry["after"], entry["every"]) == ("5s", every)
+
+
+def test_the_timeout_of_stress_ng_ends_only_the_stress_of_the_cpu():
+    stressors = {"cpu": {"workers": 1, "options": ["--timeout 5"]}, "memory": {"workers": 1, "size": "1MB"}}
+    assert timeline("StressChaos", {**PODS, "stressors": stressors}) == [
+        {"stress": {"targets": WEB, "cpu": 1}, "for": "5s"},
+        {"stress": {"targets": WEB, "memory": "1MB"}, "sameTargets": True},
+    ]
+
+
+@pytest.mark.slow
+def test_templates_that_multiply_are_refused_before_they_are_unrolled():
+    levels = [{"name": f"t{n}", "templateType": "Serial", "children": [f"t{n + 1}"] * 10} for n in range(12)]
+    with pytest.raises(FileError, match="used more than 1,000 times"):
+        read(resource("Workflow", workflow(*levels, {"name": "t12", **CLOCK})))
 
 
 CLOCK = {"templateType": "TimeChaos", "deadline": "20s", "timeChaos": {**PODS, "timeOffset": "5s"}}
@@ -506,6 +532,20 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
         workflow({"name": "a", **CLOCK, "deadline": None}),
         "a chaos in a Workflow needs a deadline; deadline: 30s",
     ),
+    ("Schedule", {"schedule": "*/0 * * * *", "type": "TimeChaos", "timeChaos": CLOCK["timeChaos"]}, "'*/0 * * * *' is"),
+    (
+        "Workflow",
+        workflow(
+            {
+                "name": "a",
+                "templateType": "Schedule",
+                "deadline": "30s",
+                "schedule": {"schedule": "@hourly", "type": "TimeChaos", "timeChaos": CLOCK["timeChaos"]},
+            }
+        ),
+        "needs a deadline after its first turn",
+    ),
+    ("TimeChaos", {**every(annotationSelectors={"a": "*"}), "timeOffset": "1s"}, "a=*' cannot be said here"),
     ("JVMChaos", PODS, "kind 'JVMChaos' cannot be done here: it rewrites Java methods"),
     ("PodChoas", PODS, "kind 'PodChoas' is not known; did you mean 'PodChaos'?"),
     ("TimeChaos", {**every(annotationSelectors={"a": "b c"}), "timeOffset": "1s"}, "a=b c' cannot be said here"),

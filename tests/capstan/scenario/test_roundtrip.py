@@ -16,7 +16,6 @@ from capstan.scenario.model import Scenario, Step
 from capstan.scenario.reader import read
 from capstan.scenario.sections import CLUSTER, STEADY, STEP, TOP, WORKLOAD
 from capstan.scenario.semantics import walk_steps
-from capstan.scenario.time_ranges import format_time
 from cluster.base import units
 from cluster.base.errors import UsageError
 from tests.capstan.scenario.stories import SECONDS, SHARES, scenarios
@@ -40,9 +39,9 @@ def placeless(scenario: Scenario) -> Scenario:
     )
 
 
-def times_of(steps: Sequence[Step]) -> list[str]:
+def times_of(steps: Sequence[Step]) -> list[tuple[float, float]]:
     times = (time for step in walk_steps(steps) for time in (step.at, step.after, step.lasting, step.args.get("for")))
-    return [format_time(time) for time in times if time is not None]
+    return [(getattr(time, "start", time), float(time)) for time in times if time is not None]
 
 
 @settings(max_examples=examples(40))

@@ -18,6 +18,7 @@ from capstan.scenario.importers.chaosmesh.selectors import (
     SelectedTargets,
     lasting_terms,
     parse_target,
+    read_items,
     read_words,
     selector_text,
 )
@@ -30,6 +31,9 @@ _UNITS = {"ns": 1e-9, "us": 1e-6, "\u00b5s": 1e-6, "\u03bcs": 1e-6, "ms": 1e-3, 
 _GO = re.compile(r"(\d+(?:\.\d*)?|\.\d+)(ns|us|\u00b5s|\u03bcs|ms|s|m|h)")
 _RATE = re.compile(r"(\d{1,15})\s*([kmgt]?)(bps|bit)", re.ASCII | re.IGNORECASE)
 _SELECTION = ("selector", "mode", "value")
+_MAY_FINISH = ("Job", "CronJob", "Pod")
+AT_ONCE = 0.1
+"""Seconds after which a tool begins what has only waited for the end of something else."""
 THROTTLING = (
     "CPU limits throttle real containers only in a delegated cgroup, and simulated requests only if they have a cost"
 )
@@ -53,6 +57,8 @@ class MeshConverter:
         """Where the user says that the application answers."""
         self.span = 0.0
         """Seconds that the resources which have been read so far last."""
+        self.templates = 0
+        """How often the Workflows have used a template so far."""
         self._cluster: str | None = None
 
     def _fields(self, spec: YamlPart) -> FieldReader:
@@ -67,7 +73,8 @@ class MeshConverter:
         return given
 
     def target(self, part: YamlPart) -> tuple[Target, SelectedTargets] | None:
-        found = parse_target(part, self.namespace, self.reading)
+        may_finish = any(obj.get("kind") in _MAY_FINISH for obj in self.objects)
+        found = parse_target(part, self.namespace, self.reading, pods_may_finish=may_finish)
         if found is not None:
             self.expect_ready(found[1])
         return found
@@ -146,6 +153,8 @@ def network_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     for name in ("device", "targetDevice"):
         if given.text(name, "eth0") != "eth0":
             mesh.problem(spec.fields()[name], f"{name!r} is another network card", "a pod has only eth0 here")
+    if given.text("partitionBehavior", "drop") != "drop":
+        mesh.problem(spec.fields()["partitionBehavior"], "a partition only drops packets here", "drop")
     outside = "are outside of the cluster, where no fault reaches; run a stand-in as a pod, and name it in `target`"
     given.reject_unread({"externalTargets": outside})
     if direction not in ("to", "from", "both"):
@@ -309,6 +318,10 @@ def pod_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
         mesh.problem(grace, "gracePeriod is for pod-kill", "remove it")
     if action != "container-kill" and containers is not None:
         mesh.problem(containers, "containerNames is for container-kill", "remove it")
+    if action != "pod-failure" and lasting:
+        mesh.notes.append(f"as in Chaos Mesh, {action} strikes once, whatever its duration says")
+    if action == "pod-kill" and chosen.hosts and seconds:
+        mesh.notes.append("a component restarts at once, whatever gracePeriod says")
     if action == "pod-kill" and not chosen.hosts:
         return [mesh.entry(spec, "delete", {"targets": (target,), "grace": float(seconds)})]
     if action == "pod-failure":
@@ -344,6 +357,7 @@ def stress_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
         return []
     kinds = FieldReader(stressors, mesh.reading)
     args: dict[str, Any] = {"targets": (found[0],), "containers": tuple(read_words(names, mesh.reading))}
+    timeout = math.inf
     if (part := kinds.optional("cpu")) is not None:
         fields = FieldReader(part, mesh.reading)
         workers = number(fields.required("workers", "such as 1"), 64, mesh)
@@ -351,8 +365,7 @@ def stress_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
         options = _stress_options(fields.optional("options"), mesh)
         mesh.notes.append(THROTTLING)
         args["cpu"] = options.get("cpu", workers) * options.get("cpu-load", load * 100) / 100
-        if options.get("timeout", math.inf) < (lasting or mesh.deadline):
-            lasting = float(options["timeout"])
+        timeout = options.get("timeout", math.inf)
         fields.reject_unread()
     if (part := kinds.optional("memory")) is not None:
         fields = FieldReader(part, mesh.reading)
@@ -368,7 +381,15 @@ def stress_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
             mesh.notes.append("over its memory limit the whole container is killed, whatever oomScoreAdj says")
         fields.reject_unread({"options": "are those of memStress, which does not run here"})
     kinds.reject_unread()
-    return [mesh.entry(spec, "stress", args, lasting)]
+    if timeout >= (lasting or mesh.deadline or math.inf):
+        return [mesh.entry(spec, "stress", args, lasting)]
+    # The timeout ends stress-ng, and another program holds the memory.
+    memory = {name: args.pop(name) for name in ("memory", "memoryPercent") if name in args}
+    steps = [mesh.entry(spec, "stress", args, float(timeout))]
+    if memory:
+        held = mesh.entry(spec, "stress", {**args, "cpu": 0.0, **memory}, lasting)
+        steps.append(mesh.changed(held, same_targets=True))
+    return steps
 
 
 _STRESS_OPTIONS = {"cpu": 64, "cpu-load": 100, "timeout": 999_999, "hdd": 64}
@@ -378,7 +399,7 @@ _STRESS_OPTIONS = {"cpu": 64, "cpu-load": 100, "timeout": 999_999, "hdd": 64}
 def _stress_options(part: YamlPart | None, mesh: MeshConverter) -> dict[str, int]:
     """Reads options of stress-ng. They follow `workers` and `load` on its command line, and so override them."""
     found = {}
-    for item in part.items() if part is not None else ():
+    for item in read_items(part, mesh.reading):
         match = re.fullmatch(r"--([a-z-]+)[ =]+(\d{1,6})s?", (item.text or "").strip(), re.ASCII)
         if match is None or not 0 < int(match[2]) <= _STRESS_OPTIONS.get(match[1], 0):
             text = f"{item.text!r} is an option of stress-ng, which does not run here"
@@ -408,7 +429,7 @@ def time_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     lasting = mesh.duration(given.optional("duration"))
     clocks, names = given.optional("clockIds"), given.optional("containerNames")
     given.reject_unread()
-    for item in clocks.items() if clocks is not None else ():
+    for item in read_items(clocks, mesh.reading):
         if item.text != "CLOCK_REALTIME":
             mesh.problem(item, f"{item.text} cannot be moved here", "CLOCK_REALTIME; for what is measured: clockDrift")
     if found is None:
@@ -433,7 +454,11 @@ def block_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     by = mesh.duration(details.required("latency", "how much"))
     details.reject_unread(dict.fromkeys(("jitter", "correlation"), "cannot be said here: every call waits as long"))
     mesh.notes.append("a volume is no block device here, so only its syncs wait, as if all reads came from the cache")
-    args = {"targets": (found[0],), "containers": tuple(read_words(names, mesh.reading)), "volume": volume.text or ""}
+    args = {
+        "targets": (found[0],),
+        "containers": tuple(read_words(names, mesh.reading)),
+        "volume": given.text("volumeName"),
+    }
     return [mesh.entry(spec, "disk", {**args, "way": "slow", "by": by, "calls": ("sync",)}, lasting)]
 
 
@@ -465,6 +490,8 @@ def io_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     if on_pods:
         args["calls"] = tuple(dict.fromkeys(_CALLS[method] for method in methods)) or VOLUME_CALLS
         args["volume"] = given.text("volumePath").rstrip("/")
+    elif found is not None and methods and action != "fault":
+        mesh.notes.append(f"{action} reaches the same calls of a component, whatever methods says")
     where = spec.fields().get("action", spec)
     only = {"latency": delay, "fault": errno, "mistake": mistake, "attrOverride": attributes}
     for name, part in only.items():
@@ -521,7 +548,7 @@ def _files(given: FieldReader, mesh: MeshConverter) -> tuple[str, ...]:
 
 def _methods(part: YamlPart | None, mesh: MeshConverter, known: tuple[str, ...]) -> list[str]:
     found = []
-    for item in part.items() if part is not None else ():
+    for item in read_items(part, mesh.reading):
         if (item.text or "").lower() not in known:
             mesh.problem(item, f"method {item.text!r} cannot fail here", f"one of {', '.join(known)}")
         else:
@@ -552,7 +579,7 @@ def _corruption_fault(mistake: YamlPart | None, spec: YamlPart, mesh: MeshConver
     filling = given.optional("filling")
     if filling is not None and filling.text not in ("random", "zero"):
         mesh.problem(filling, f"filling {filling.text!r} is not known", "random or zero")
-    for name in ("maxOccurrences", "maxLength"):
+    for name in ("filling", "maxOccurrences", "maxLength"):
         if given.optional(name) is not None:
             mesh.notes.append(f"{name}: one bit of what is written is flipped, however much that is")
     given.reject_unread()

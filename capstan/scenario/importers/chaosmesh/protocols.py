@@ -42,7 +42,7 @@ def http_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
         "ifStatus": _status(given.optional("code"), mesh),
         "ifRequestHeaders": pairs(given.optional("request_headers"), mesh.reading),
         "ifResponseHeaders": pairs(given.optional("response_headers"), mesh.reading),
-        "abort": given.text("abort").lower() == "true",
+        "abort": given.flag("abort"),
         "by": mesh.duration(given.optional("delay")),
     }
     if (part := given.optional("replace")) is not None:
@@ -75,7 +75,7 @@ def _replacements(given: FieldReader, mesh: MeshConverter) -> dict[str, Any]:
     }
     if (body := given.optional("body")) is not None:
         try:
-            found["body"] = base64.b64decode("".join((body.text or "").split()), validate=True).decode()
+            found["body"] = base64.b64decode("".join(given.text("body").split()), validate=True).decode()
         except ValueError:
             mesh.problem(body, "this is not a text in Base64", "Chaos Mesh reads it so; write e30= for {}")
     given.reject_unread()
@@ -148,6 +148,8 @@ def _request(given: FieldReader, mesh: MeshConverter) -> dict[str, Any] | None:
     url, criteria = given.required("url", "such as http://web/"), given.required("criteria", "{statusCode: '200'}")
     options: dict[str, Any] = {name: text for name in ("method", "body") if (text := given.text(name))}
     if (headers := given.optional("headers")) is not None:
+        if not headers.is_mapping:
+            mesh.problem(headers, f"{headers.describe_type()} where a mapping is meant", "such as {Accept: [text/css]}")
         options["headers"] = {key: ", ".join(read_words(part, mesh.reading)) for key, part in headers.fields().items()}
     given.reject_unread()
     if criteria is not None:

@@ -20,24 +20,27 @@ from capstan.scenario.actions import ACTIONS
 from capstan.scenario.application import with_objects
 from capstan.scenario.conditions.condition import parse as condition
 from capstan.scenario.importers.chaosmesh.faults import (
+    AT_ONCE,
     MeshConverter,
     block_chaos,
     go_duration,
     io_chaos,
     network_chaos,
+    number,
     pod_chaos,
     stress_chaos,
     time_chaos,
 )
 from capstan.scenario.importers.chaosmesh.protocols import dns_chaos, http_chaos, status_check
-from capstan.scenario.importers.chaosmesh.selectors import FieldReader
+from capstan.scenario.importers.chaosmesh.selectors import FieldReader, read_items
 from capstan.scenario.model import CheckSpec, ClusterShape, Scenario, SteadyState, Step
 from capstan.scenario.parse_context import ParseContext
 from capstan.scenario.yaml_source import YamlPart
 from cluster.base.errors import UsageError
 
 GROUP = "chaos-mesh.org/v1alpha1"
-KINDS: Mapping[str, Callable[[YamlPart, MeshConverter], list[Step]]] = {
+_Reader = Callable[[YamlPart, MeshConverter], list[Step]]
+KINDS: Mapping[str, _Reader] = {
     "NetworkChaos": network_chaos,
     "PodChaos": pod_chaos,
     "StressChaos": stress_chaos,
@@ -70,6 +73,8 @@ _REFUSED = {
 """The kinds and templates of Chaos Mesh that cannot be done, with "reason; remedy"."""
 STRIKES = 3
 """Of a Schedule, which itself has no end."""
+_MOST_TEMPLATES = 1000
+"""A template becomes entries each time that it is used, and a scenario with many more could not be read again."""
 _CRON = {
     "@hourly": 3600.0,
     "@daily": 86400.0,
@@ -216,17 +221,24 @@ def _not_paused(metadata: YamlPart, mesh: MeshConverter) -> None:
 
 
 def schedule(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
+    steps = _scheduled(spec, {**KINDS, "Workflow": workflow}, mesh)
+    if any(step.repeat == STRIKES for step in steps):
+        mesh.notes.append(f"a Schedule has no end, and here it begins {STRIKES} times")
+    return steps
+
+
+def _scheduled(spec: YamlPart, readers: Mapping[str, _Reader], mesh: MeshConverter) -> list[Step]:
     given = FieldReader(spec, mesh.reading)
     when, kind = given.required("schedule", "such as @every 30s"), given.text("type")
-    readers = {**KINDS, "Workflow": workflow}
     if kind not in readers:
         _refuse(spec, "type", list(readers), mesh)
         return []
     inner = given.required(FIELDS.get(kind, "workflow"), f"the spec of the {kind}")
     policy = given.text("concurrencyPolicy", "Forbid")
-    for name in ("historyLimit", "startingDeadlineSeconds"):
-        if given.optional(name) is not None:
-            mesh.notes.append(f"{name} only configures the controller of Chaos Mesh, and is ignored")
+    if given.optional("historyLimit") is not None:
+        mesh.notes.append("historyLimit only configures the controller of Chaos Mesh, and is ignored")
+    late = given.optional("startingDeadlineSeconds")
+    patience = math.inf if late is None else number(late, 2**31, mesh)
     given.reject_unread()
     if policy not in ("Forbid", "Allow"):
         mesh.problem(spec.fields()["concurrencyPolicy"], f"{policy!r} is not known", "Forbid or Allow")
@@ -234,17 +246,27 @@ def schedule(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     steps = readers[kind](inner, mesh) if inner is not None else []
     if not period or not steps:
         return []
-    longest, every, repeat = semantics.minimum_duration(steps), period, STRIKES
+    longest, repeat = semantics.minimum_duration(steps), STRIKES
+    every = period if policy == "Allow" and kind != "Workflow" else _start_of_next(longest, period, patience)
+    if late is not None and every in (period, longest + AT_ONCE):
+        mesh.notes.append("startingDeadlineSeconds has no effect, because no turn of the Schedule is that late")
     if kind == "Workflow":  # the pause of a repetition begins when its entries have ended
-        every = period * math.floor(longest / period + 1) - longest
+        every = round(every - longest, 9)
         if policy == "Allow" and longest > period:
             mesh.notes.append("a Workflow does not begin again while it runs, whatever concurrencyPolicy says")
     elif policy == "Forbid" and any(ACTIONS[step.action].reversible and not step.lasting for step in steps):
         mesh.notes.append("a chaos without a duration never ends, so its Schedule begins it only once")
         repeat = 1
-    elif policy == "Forbid" and longest > period:
-        every = period * math.ceil(longest / period)
     return [mesh.changed(mesh.nested(spec, "sequence", steps), every=every, repeat=repeat, after=period)]
+
+
+def _start_of_next(longest: float, period: float, patience: float) -> float:
+    """Returns the seconds from one start to the next, if none may begin while another lasts.
+
+    Chaos Mesh makes up for a missed turn as soon as it may, unless that turn lies more than `patience` back."""
+    if longest < period:
+        return period
+    return longest + AT_ONCE if longest % period < patience else period * (longest // period + 1)
 
 
 def _period(part: YamlPart, mesh: MeshConverter) -> float:
@@ -257,9 +279,9 @@ def _period(part: YamlPart, mesh: MeshConverter) -> float:
     if text in _CRON:
         return _CRON[text]
     if match := re.fullmatch(r"\*/(\d{1,2}) \* \* \* \*", text, re.ASCII):
-        return int(match[1]) * 60.0 if 60 % int(match[1] or 1) == 0 else _uneven(part, text, mesh)
+        return int(match[1]) * 60.0 if int(match[1]) and 60 % int(match[1]) == 0 else _uneven(part, text, mesh)
     if match := re.fullmatch(r"0 \*/(\d{1,2}) \* \* \*", text, re.ASCII):
-        return int(match[1]) * 3600.0 if 24 % int(match[1] or 1) == 0 else _uneven(part, text, mesh)
+        return int(match[1]) * 3600.0 if int(match[1]) and 24 % int(match[1]) == 0 else _uneven(part, text, mesh)
     return _uneven(part, text, mesh)
 
 
@@ -280,7 +302,7 @@ def workflow(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     if entry is None or templates is None:
         return []
     named: dict[str, YamlPart] = {}
-    for item in templates.items():
+    for item in read_items(templates, mesh.reading):
         name = item.fields().get("name")
         if name is None or not name.text:
             mesh.problem(item, "a template without a name", "name: ...")
@@ -301,6 +323,11 @@ def _template(ref: YamlPart, named: Mapping[str, YamlPart], mesh: MeshConverter,
     if name in above:
         mesh.problem(ref, f"{name!r} is inside of itself", "templates form a tree")
         return []
+    mesh.templates += 1
+    if mesh.templates > _MOST_TEMPLATES:
+        text = f"its templates are used more than {_MOST_TEMPLATES:,} times"
+        mesh.problem(ref, text, "repeat a chaos with a template of the type Schedule")
+        mesh.reading.problems.raise_if_any()
     part = named[name]
     given = FieldReader(part, mesh.reading)
     given.optional("name")
@@ -309,7 +336,7 @@ def _template(ref: YamlPart, named: Mapping[str, YamlPart], mesh: MeshConverter,
     if kind in ("Serial", "Parallel"):
         children = given.required("children", "names of templates")
         given.reject_unread()
-        inner = [_template(c, named, mesh, (*above, name)) for c in (children.items() if children is not None else ())]
+        inner = [_template(c, named, mesh, (*above, name)) for c in read_items(children, mesh.reading)]
         return _nest(part, kind, [steps for steps in inner if steps], deadline, mesh)
     if kind == "Suspend":
         given.reject_unread()
@@ -319,15 +346,11 @@ def _template(ref: YamlPart, named: Mapping[str, YamlPart], mesh: MeshConverter,
     if kind == "Schedule":
         inner_spec = given.required("schedule", "what and when")
         given.reject_unread()
-        found = schedule(inner_spec, mesh) if inner_spec is not None else []
-        if found and not deadline:
-            mesh.problem(part, "a Schedule in a Workflow needs a deadline", "deadline: 5m")
-        again = [_until(step, mesh, deadline) for step in found]
-        both = (*again, mesh.entry(part, "wait", {"for": deadline}))
-        return [Step(part.place, "parallel", steps=both)] if found else []
+        found = _scheduled(inner_spec, KINDS, mesh) if inner_spec is not None else []
+        return _until(part, found[0], deadline, mesh) if found else []
     if kind == "StatusCheck":
         inner_spec = given.required("statusCheck", "the spec of the StatusCheck")
-        if given.text("abortWithStatusCheck") == "true":
+        if given.flag("abortWithStatusCheck"):
             mesh.notes.append("a StatusCheck that fails makes the run violated, but the Workflow goes on to its end")
     elif kind in KINDS:
         inner_spec = given.required(FIELDS[kind], f"the spec of the {kind}")
@@ -335,17 +358,34 @@ def _template(ref: YamlPart, named: Mapping[str, YamlPart], mesh: MeshConverter,
         _refuse(part, "templateType", [*KINDS, "Serial", "Parallel", "Suspend", "Schedule", "StatusCheck"], mesh)
         return []
     given.reject_unread()
+    if kind in KINDS and inner_spec is not None and "duration" in inner_spec.fields():
+        mesh.notes.append("Chaos Mesh refuses a duration in a Workflow, and here a chaos ends with it or its deadline")
     mesh.deadline = deadline
     steps = KINDS.get(kind, status_check)(inner_spec, mesh) if inner_spec is not None else []
     mesh.deadline = 0.0
     return _limit_duration(part, steps, deadline, mesh) if kind in KINDS else steps
 
 
-def _until(step: Step, mesh: MeshConverter, deadline: float) -> Step:
-    """A repeated strike, as often as the deadline allows."""
-    return (
-        step if step.repeat == 1 else mesh.changed(step, repeat=max(0, int((deadline - step.after) // step.every)) + 1)
-    )
+def _until(part: YamlPart, step: Step, deadline: float, mesh: MeshConverter) -> list[Step]:
+    """Returns a repeated strike, as often as the deadline allows. That also ends a chaos which still lasts."""
+    if deadline <= step.after:
+        text = "a Schedule in a Workflow needs a deadline after its first turn"
+        mesh.problem(part, text, f"such as deadline: {5 * step.after:g}s")
+        return []
+    repeat = 1 if step.repeat == 1 else math.ceil(round((deadline - step.after) / step.every, 9))
+    lasting = [each for each in step.steps or (step,) if ACTIONS[each.action].reversible]
+    left = round(deadline - step.after - (repeat - 1) * step.every, 9)
+    # Under `Allow`, several strikes may still last, so each fault gets a name by which all of them are healed.
+    names = {
+        id(each): f"scheduled-{mesh.templates}-{place}"
+        for place, each in enumerate(lasting)
+        if not each.lasting or each.lasting > left
+    }
+    inner = tuple(mesh.changed(each, name=names.get(id(each), "")) for each in step.steps)
+    again = mesh.changed(step, repeat=repeat, steps=inner, name=names.get(id(step), ""))
+    heals = [mesh.entry(part, "heal", {"name": name}) for name in names.values()]
+    end = mesh.nested(part, "sequence", [mesh.entry(part, "wait", {"for": deadline}), *heals])
+    return [Step(part.place, "parallel", steps=(again, end))]
 
 
 def _limit_duration(part: YamlPart, steps: list[Step], deadline: float, mesh: MeshConverter) -> list[Step]:

@@ -14,6 +14,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import product
 
+from capstan.scenario.actions import FieldSpec
+from capstan.scenario.fields import parse_field
 from capstan.scenario.model import Target
 from capstan.scenario.parse_context import ParseContext
 from capstan.scenario.targets import target
@@ -40,6 +42,7 @@ _FIELDS = (
     *("metadata.name", "metadata.namespace", "status.phase", "status.podIP", "status.nominatedNodeName"),
     *("spec.nodeName", "spec.restartPolicy", "spec.schedulerName", "spec.serviceAccountName"),
 )
+_UNFINISHED = ".status.phase!=Succeeded+.status.phase!=Failed"
 _MOST_ALTERNATIVES = 200
 _MIXED = "components and pods in one selector; two experiments, such as for component: etcd and for k8s-app: kube-dns"
 
@@ -72,6 +75,10 @@ class FieldReader:
             return default
         return found.text
 
+    def flag(self, name: str) -> bool:
+        found = self.optional(name)
+        return found is not None and parse_field(FieldSpec("flag", name), found, self.reading) is True
+
     def reject_unread(self, why: Mapping[str, str] | None = None) -> None:
         if not self.part.is_mapping and not self.part.is_null:
             self.reading.problems.add(self.part, f"{self.part.describe_type()} where a mapping is meant")
@@ -95,15 +102,15 @@ class SelectedTargets:
 
 
 def parse_target(
-    part: YamlPart, namespace: str, reading: ParseContext, *, network: bool = False
+    part: YamlPart, namespace: str, reading: ParseContext, *, pods_may_finish: bool
 ) -> tuple[Target, SelectedTargets] | None:
     """The target of a mapping with `selector`, `mode` and `value` (a spec, or its `target`); these are taken.
-    `network` has no effect, because a selector means the same pods for every kind of chaos."""
+    Unless it names phases, it passes over finished pods. The target says so only if the `pods_may_finish`."""
     fields = part.fields()
     if "selector" not in fields:
         reading.problems.add(part, "'selector' is missing", "the pods that it selects")
         return None
-    chosen = _select(fields["selector"], namespace, reading)
+    chosen = _select(fields["selector"], namespace, reading, pods_may_finish)
     amount = _amount(fields, part, reading)
     if chosen is None or amount is None:
         return None
@@ -132,6 +139,9 @@ def _amount(fields: Mapping[str, YamlPart], part: YamlPart, reading: ParseContex
         )
         return None
     value = fields.get("value")
+    if value is not None and value.text is None:
+        reading.problems.add(value, f"{value.describe_type()} where a number is meant", "such as '2'")
+        return None
     number = (value.text if value is not None else "") or ""
     if said in ("one", "all"):
         if number:
@@ -143,11 +153,11 @@ def _amount(fields: Mapping[str, YamlPart], part: YamlPart, reading: ParseContex
         where = value if value is not None else part
         reading.problems.add(where, f"mode {said} needs a value, not {number!r}", f"a number from 1 to {highest}")
         return None
-    share = f"{number}% rounded up"
-    return {"fixed": f"at most {number}", "fixed-percent": share, "random-max-percent": f"up to {share}"}[said]
+    share = f"{int(number)}% rounded up"
+    return {"fixed": f"at most {number}", "fixed-percent": share, "random-max-percent": f"0%..{share}"}[said]
 
 
-def _select(part: YamlPart, default: str, reading: ParseContext) -> SelectedTargets | None:
+def _select(part: YamlPart, default: str, reading: ParseContext, pods_may_finish: bool) -> SelectedTargets | None:
     if not part.is_mapping:
         reading.problems.add(part, f"{part.describe_type()} where a selector is meant", "labelSelectors: {app: nginx}")
         return None
@@ -169,13 +179,14 @@ def _select(part: YamlPart, default: str, reading: ParseContext) -> SelectedTarg
         return None
     found: SelectedTargets | str
     if pods is not None:
-        ignored = asked or nodes or node_labels
+        ignored = asked or nodes or node_labels or given.optional("namespaces")
         found = _named(pods, ("beside `pods`, Chaos Mesh ignores the rest of a selector",) if ignored else (), reading)
     elif math.prod(map(len, asked)) * len(namespaces) > _MOST_ALTERNATIVES:
         found = f"more than {_MOST_ALTERNATIVES} combinations of namespaces and values; fewer values"
     else:
         alternatives = list(dict.fromkeys("+".join(dict.fromkeys(terms)) for terms in product(*asked)))
-        found = _chosen(namespaces, alternatives, nodes, "+".join(node_labels))
+        unfinished = pods_may_finish and not read_items(given.optional("podPhaseSelectors"), reading)
+        found = _chosen(namespaces, alternatives, nodes, "+".join(node_labels), _UNFINISHED if unfinished else "")
     if isinstance(found, str):
         what, _, remedy = found.partition("; ")
         reading.problems.add(part, what, remedy)
@@ -184,9 +195,11 @@ def _select(part: YamlPart, default: str, reading: ParseContext) -> SelectedTarg
 
 
 def _chosen(
-    namespaces: Sequence[str], alternatives: Sequence[str], nodes: Sequence[str], node_labels: str
+    namespaces: Sequence[str], alternatives: Sequence[str], nodes: Sequence[str], node_labels: str, of_pods: str
 ) -> SelectedTargets | str:
-    """What the parts of a selector mean together, or why they mean nothing here: "what; remedy"."""
+    """What the parts of a selector mean together, or why they mean nothing here: "what; remedy".
+
+    The terms `of_pods` narrow the target, but neither components nor the steady state."""
     try:
         kinds = [_matching_components(terms) for terms in alternatives]
     except StatusError as error:
@@ -203,7 +216,7 @@ def _chosen(
     pods = tuple((namespace, "", terms) for namespace, terms in product(namespaces, alternatives))
     note = f"these labels mean pods in {', '.join(namespaces)}, and the cluster's own components only in {_SYSTEM}"
     return SelectedTargets(
-        (_union(pods),),
+        (union([(namespace, "", "+".join(filter(None, (terms, of_pods)))) for namespace, _, terms in pods]),),
         False,
         pods,
         (*dict.fromkeys(nodes), *([f"label:{node_labels}"] if node_labels else ())),
@@ -211,7 +224,7 @@ def _chosen(
     )
 
 
-def _union(pods: Sequence[tuple[str, str, str]]) -> str:
+def union(pods: Sequence[tuple[str, str, str]]) -> str:
     """Returns one term for all of them. In a list of terms each must have pods, which Chaos Mesh does not demand."""
     return "pods:" + ";".join(selector_text(*each) for each in pods)
 
@@ -264,8 +277,14 @@ def _named(part: YamlPart, notes: tuple[str, ...], reading: ParseContext) -> Sel
         return "no pod is named; pods: {default: [web-0]}"
     if hosts and pods:
         return _MIXED
-    words = hosts or [_union(pods) if len(pods) > 1 else f"pod:{pods[0][0]}/{pods[0][1]}"]
+    words = hosts or [union(pods) if len(pods) > 1 else f"pod:{pods[0][0]}/{pods[0][1]}"]
     return SelectedTargets(tuple(words), bool(hosts), tuple(pods), notes=notes)
+
+
+def read_items(part: YamlPart | None, reading: ParseContext) -> list[YamlPart]:
+    if part is not None and not part.is_list:
+        reading.problems.add(part, f"{part.describe_type()} where a list is meant", "begin each item with `- `")
+    return part.items() if part is not None else []
 
 
 def read_words(part: YamlPart | None, reading: ParseContext) -> list[str]:
@@ -289,7 +308,7 @@ def pairs(part: YamlPart | None, reading: ParseContext) -> dict[str, str]:
 
 def _checked(terms: list[str], part: YamlPart, reading: ParseContext) -> list[str]:
     for term in terms:
-        if not re.fullmatch(TERM, term, re.ASCII):
+        if not re.fullmatch(TERM, term, re.ASCII) or "*" in term:  # to us, but not to Chaos Mesh, it means any value
             reading.problems.add(part, f"{term!r} cannot be said here", "values of letters, digits, - _ and .")
     return terms
 
@@ -318,9 +337,7 @@ def _phases(part: YamlPart | None, reading: ParseContext) -> list[list[str]]:
 def _expressions(part: YamlPart | None, reading: ParseContext) -> list[list[str]]:
     """Returns lists of terms. A pod has to meet one term of each list."""
     found: list[list[str]] = []
-    if part is not None and not part.is_list:
-        reading.problems.add(part, "this is a list", "such as [{key: app, operator: In, values: [web]}]")
-    for item in part.items() if part is not None else ():
+    for item in read_items(part, reading):
         fields = FieldReader(item, reading)
         key, operator, values = (
             fields.text("key"),
@@ -333,7 +350,8 @@ def _expressions(part: YamlPart | None, reading: ParseContext) -> list[list[str]
         elif operator == "NotIn" and values:
             found += [_checked([f"{key}!={value}"], item, reading) for value in values]
         elif operator in ("Exists", "DoesNotExist") and not values:
-            found.append(_checked([f"{key}=*" if operator == "Exists" else f"{key}!=*"], item, reading))
+            _checked([f"{key}="], item, reading)
+            found.append([f"{key}=*" if operator == "Exists" else f"{key}!=*"])
         else:
             remedy = "In or NotIn with values, Exists or DoesNotExist without"
             reading.problems.add(item, f"operator {operator!r} is not possible like this", remedy)

@@ -19,7 +19,7 @@ from typing import Any
 from capstan.scenario import semantics, writer
 from capstan.scenario.actions import ACTIONS
 from capstan.scenario.model import Condition, Scenario, Step
-from capstan.scenario.time_ranges import ranged_steps
+from capstan.scenario.ranges import drawing_steps
 from cluster.base.errors import UsageError
 from cluster.base.units import format_duration
 
@@ -174,9 +174,9 @@ class _MethodBuilder:
         return activity
 
     def _refuse(self, step: Step) -> None:
-        if ranged := next(ranged_steps((step,)), None):
-            text = f"{ranged.action}: Chaos Toolkit draws no time from a range"
-            raise UsageError(text, place=ranged.place, remedy="write one duration")
+        if ranged := next(drawing_steps((step,)), None):
+            text = f"{ranged.action}: Chaos Toolkit draws nothing from a range or a `pickOne`"
+            raise UsageError(text, place=ranged.place, remedy="write one value or entry")
         if any(each.one_by_one for each in semantics.walk_steps((step,))):
             text = "oneByOne: an activity needs a time limit, and the number of turns is not known"
             raise UsageError(text, place=step.place, remedy="write an entry for each target")
@@ -215,7 +215,8 @@ def _waits(step: Step) -> bool:
 def _condition_timeout(step: Step) -> float:
     """Seconds that its conditions may take."""
     several = (step, *semantics.walk_steps(step.steps))
-    return sum(s.within for s in several if s.action == "await" or s.when is not None)
+    waits = (s for s in several if s.action == "await" or s.when is not None)
+    return sum(s.within * (max(s.repeat, 1) if s.each_time else 1) for s in waits)
 
 
 def _nested(entry: dict[str, Any]) -> dict[str, Any]:

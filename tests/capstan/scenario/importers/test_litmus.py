@@ -10,10 +10,10 @@ ONE = "one of pods:shop/app=web"
 NODE = "one of nodes-of:shop/app=web"
 
 
-def engine(name, more=None, kind="ChaosEngine", **variables):
+def engine(name, more=None, kind="ChaosEngine", app=None, **variables):
     env = [{"name": key, "value": str(value)} for key, value in variables.items()]
     spec = {
-        "appinfo": {"appns": "shop", "applabel": "app=web"},
+        **({"appinfo": {"appns": "shop", "applabel": "app=web"}} if app is None else app),
         "chaosServiceAccount": "litmus",
         "experiments": [{"name": name, "spec": {"components": {"env": env}, **(more or {})}}],
     }
@@ -27,8 +27,12 @@ def installed(name, **variables):
 
 
 def rounds(entry, times, interval, pods="shop/app=web", **more):
-    again = {**entry, "after": interval, "when": f"pods {pods} are Ready", "within": "3m", **more}
-    return [entry, *[again] * (times - 1), {"wait": interval}]
+    seconds = times * int(interval.removesuffix("s"))
+    again = {"every": interval, "repeat": times, "repeatFor": f"{seconds}s", "eachTime": True, "blocking": True, **more}
+    return [
+        {**entry, "when": f"pods {pods} are Ready", "within": "3m", **(again if times > 1 else {})},
+        {"wait": interval},
+    ]
 
 
 def for_a_minute(entry):
@@ -137,8 +141,30 @@ def for_a_minute(entry):
             engine("node-io-stress", TOTAL_CHAOS_DURATION=60, NODES_AFFECTED_PERC=100, CPU=2),
             for_a_minute({"stress": {"targets": "workers", "cpu": 3, "memory": "268435456", "diskPercent": 10}}),
         ),
+        (
+            engine("pod-network-loss", NETWORK_PACKET_LOSS_PERCENTAGE="10-100", PODS_AFFECTED_PERC="25-50"),
+            for_a_minute({"loss": {"from": "25%..50% rounded down of pods:shop/app=web", "probability": "10%..100%"}}),
+        ),
+        (
+            engine("pod-cpu-hog", CPU_CORES="1-4", CPU_LOAD="50-75", TARGET_CONTAINER="all"),
+            for_a_minute({"stress": {"targets": ONE, "cpu": "0.5..3"}}),
+        ),
+        (
+            engine("node-cpu-hog", CPU_LOAD="20-80", NODES_AFFECTED_PERC="50-50"),
+            for_a_minute({"stress": {"targets": "50% rounded down of workers", "cpuPercent": "20..80"}}),
+        ),
+        (
+            engine("pod-http-status-code", STATUS_CODE="500,418,503", MODIFY_RESPONSE_BODY="false"),
+            [
+                {
+                    "parallel": [{"http": {"targets": ONE, "port": 80, "status": s}, "for": "60s"} for s in (500, 503)],
+                    "pickOne": True,
+                },
+                {"wait": "60s"},
+            ],
+        ),
     ],
-    ids=range(25),
+    ids=range(29),
 )
 def test_an_experiment_becomes_entries(text, timeline):
     scenario = files.parse(text, "engine.yaml")
@@ -182,6 +208,60 @@ def test_a_variable_that_another_overrides_is_a_note(name, winner, loser):
     assert f"as in Litmus, {loser} has no effect beside {winner}" in files.conversion_notes(scenario)
 
 
+def appinfo(applabel, **more):
+    return {"appinfo": {"appns": "shop", "appkind": "statefulset", "applabel": applabel, **more}}
+
+
+SET = "+.controller.kind=StatefulSet"
+WORKLOADS = [{"kind": "deployment", "namespace": "a", "names": "x,y"}]
+
+
+@pytest.mark.parametrize(
+    ("name", "app", "variables", "target"),
+    [
+        ("pod-delete", appinfo("a=b, c"), {}, f"one of pods:shop/a=b{SET};shop/c=*{SET}"),
+        ("pod-delete", appinfo("a=b,c=d", labelMatchMode="intersection"), {}, f"one of pods:shop/a=b+c=d{SET}"),
+        ("pod-delete", appinfo("db"), {}, f"one of pods:shop/{SET[1:]}+.controller.name=db"),
+        ("pod-delete", {"appinfo": {"appns": "shop"}}, {}, "one of pods:shop/"),
+        ("pod-delete", {}, {"TARGET_PODS": "a"}, "pod:default/a"),
+        ("pod-delete", None, {"TARGET_PODS": "a", "NODE_LABEL": "disk=ssd"}, "pod:shop/a"),
+        ("pod-dns-error", None, {"NODE_LABEL": "disk=ssd"}, ONE),
+        ("pod-delete", None, {"TARGETS": "pod:a:[x,y]", "PODS_AFFECTED_PERC": 50}, "pod:a/x, pod:a/y"),
+        ("pod-delete", None, {"TARGETS": "KIND:a:[]:union", "TARGET_PODS": "x"}, "pod:a/x"),
+        (
+            "pod-delete",
+            None,
+            {"TARGETS": "deployment:a:[k=v]; statefulset:b:[k=v]:union"},
+            f"one of pods:a/k=v+.deployment=*;b/k=v{SET}",
+        ),
+        (
+            "pod-delete",
+            {"selectors": {"workloads": WORKLOADS}, **appinfo("a=b")},
+            {},
+            "one of pods:a/.deployment=x, pods:a/.deployment=y",
+        ),
+        ("pod-delete", {"selectors": {"pods": [{"namespace": "a", "names": "x"}]}}, {}, "pod:a/x"),
+        ("pod-network-partition", appinfo("a=b,c=d"), {}, "pods:shop/a=b"),
+        ("node-drain", appinfo("a=b,c=d"), {}, "one of nodes-of:shop/a=b"),
+        ("node-drain", None, {"TARGETS": "deployment:a:[k=v]"}, "one of nodes-of:a/k=v"),
+    ],
+    ids=range(15),
+)
+def test_what_an_engine_selects(name, app, variables, target):
+    scenario = files.parse(writer.dump(files.parse(engine(name, app=app, **variables), "engine.yaml")), "again.yaml")
+    assert [each.text for each in scenario.timeline[0].args["targets"]] == [target]
+
+
+@pytest.mark.parametrize("name", ["pod-delete", "container-kill"])
+@pytest.mark.parametrize("sequence", ["parallel", "serial", "random"])
+def test_a_day_of_rounds_is_as_short_a_file_as_a_minute(name, sequence):
+    def lines(seconds):
+        text = engine(name, TOTAL_CHAOS_DURATION=seconds, CHAOS_INTERVAL=5, SEQUENCE=sequence, PODS_AFFECTED_PERC=50)
+        return writer.dump(files.parse(writer.dump(files.parse(text, "engine.yaml")), "again.yaml")).count("\n")
+
+    assert lines(86400) == lines(60)
+
+
 def test_a_spare_variable_is_a_note():
     scenario = files.parse(engine("pod-network-latency", CHAOS_INTERVAL=10), "engine.yaml")
     assert "CHAOS_INTERVAL means nothing to pod-network-latency" in scenario.teaches
@@ -200,7 +280,16 @@ def test_a_spare_variable_is_a_note():
         (engine("node-cpu-hog", CPU_LOAD=0), "the stress only sleeps"),
         (engine("pod-delete", kind="ChaosExperiment"), "only a ChaosEngine is read"),
         (engine("pod-delete", {"probe": [{"name": "p"}]}), "'probe' is not read"),
-        (engine("pod-delete", SEQUENCE="random"), "SEQUENCE cannot be 'random'"),
+        (engine("pod-dns-error", SEQUENCE="random"), "SEQUENCE cannot be 'random'"),
+        (engine("pod-cpu-hog-exec", PODS_AFFECTED_PERC="25-50"), "'25-50' is not possible"),
+        (engine("pod-delete", PODS_AFFECTED_PERC="50-25"), "'25' is not possible"),
+        (engine("pod-http-status-code", STATUS_CODE=418), "does not take the STATUS_CODE 418"),
+        (engine("pod-delete", app={}), "it names no pods"),
+        (engine("pod-delete", app={"appinfo": {"appkind": "deployment"}}), "are no labels"),
+        (engine("pod-delete", TARGETS="app=web"), "TARGETS cannot be"),
+        (engine("pod-delete", TARGETS="Deployment:shop:[app=web]"), "finds no pod of the kind"),
+        (engine("pod-delete", TARGETS="pod:shop:[app=web]"), "are no names of pods"),
+        (engine("pod-delete", TARGETS="deployment:shop:[app=web]:both"), "cannot be 'both'"),
         (engine("pod-delete", CHAOS_INTERVAL="5-10"), "'5-10' is not possible"),
         (engine("pod-network-loss", DESTINATION_PORTS=80), "DESTINATION_PORTS has no counterpart"),
         ("{apiVersion: argoproj.io/v1alpha1, kind: Workflow, spec: {image: litmuschaos/k8s}}", "workflow of Litmus"),
@@ -214,7 +303,7 @@ def test_a_spare_variable_is_a_note():
         (engine("pod-delete", {"components": [{"env": []}]}), "a list where a mapping is meant"),
         (engine("pod-delete", {"components": {"env": ["FORCE=true"]}}), "a variable needs a name"),
     ],
-    ids=range(23),
+    ids=range(32),
 )
 def test_what_has_no_counterpart_is_refused(text, said):
     with pytest.raises(FileError, match=said):

@@ -1,0 +1,1 @@
+"""Reads the ChaosEngines of Litmus as scenarios."""
