@@ -71,6 +71,34 @@ class Difference:
     roots: tuple[Root, ...] = ()
 
 
+Condition = Literal[
+    "running",
+    "not running",
+    "down",
+    "paused",
+    "off",
+    "leading",
+    "ready",
+    "not ready",
+    "cordoned",
+    "tainted",
+    "in force",
+]
+"""A host or a pod that is "not running" is down or paused. "ready" and "not ready" are what the API shows."""
+
+
+@dataclass(frozen=True, slots=True)
+class Claim:
+    """What a sentence says to hold at a `time`, as a value. It is made in the same place as that sentence.
+
+    The `subject` is a host, a machine, an object, or the ID of a fault. `taint` is the key, if the sentence has one."""
+
+    subject: str
+    condition: Condition
+    time: float
+    taint: str = ""
+
+
 Verdict = Literal["confirmed", "redundant", "withdrawn", "found", "undecided"]
 """What a replay says of a root. Without one that is "redundant" the difference stays, because another is enough too.
 One that is "found" is an input that the answer had not named."""
@@ -109,6 +137,8 @@ class Answer:
     """The replays are None unless the answer has been verified."""
     untried: int = 0
     """The number of earlier inputs that the search for other roots has left out."""
+    claims: tuple[Claim, ...] = ()
+    """What the answer says of hosts, machines, nodes, pods and faults at the moment that was asked about."""
 
 
 class Reaction(NamedTuple):

@@ -6,14 +6,15 @@ from dataclasses import replace
 from functools import cache, partial
 from itertools import islice
 
-from capstan.why.answer import YOU, YOUR_MACHINE, Message, Step
+from capstan.why.answer import YOU, YOUR_MACHINE, Claim, Message, Step
 from capstan.why.chain import Link, derived, fault_link
 from capstan.why.evidence import Fault
 from capstan.why.indexes.changes import Write, kind_of, name_of
-from capstan.why.indexes.decisions import STORE, TAKEOVERS, Noted
+from capstan.why.indexes.decisions import STORE, TAKEOVERS, TOLERATIONS, Noted
 from capstan.why.indexes.index import Indexes
 from capstan.why.indexes.own_messages import order_of
 from capstan.why.indexes.processes import Downtime, component_of
+from capstan.why.indexes.returns import CORDON
 from capstan.why.obstacles import BRIEF, LEADERS_MESSAGES, Hits, Obstacle, Span, instant
 from capstan.why.unattended_ends import ENDS, cause_of_end, late_lists
 from capstan.why.words import busy_machine_text, change_text, hit_text, is_alarm, standstill_text, title
@@ -71,11 +72,23 @@ class Causes:
             if is_forced:
                 return derived(replace(step, host=write.apiserver), [fault_link(fault)])
             if len(fault.subjects) == 1 or kind_of(change.subject) == "Node":
-                return fault_link(fault)  # its own words say what was written
+                return fault_link(fault, name_of(change.subject))  # its own words say what was written
             return derived(replace(step, host=write.apiserver, text=f"{text} at your request"), [fault_link(fault)])
         if change.by == "user":
             return Link(write, replace(step, host=YOU, rule="request"), origin="request", clause=f"you {text}")
         return self._without_decision(write, step)
+
+    def closing(self, node: str, key: str, write: Write | None, at: float) -> list[Link]:
+        """Returns what keeps a taint on a node. A fault that finds the taint there writes nothing, and may outlast
+        the fault that has made this write."""
+        indexes, name = self.indexes, name_of(node)
+        first = indexes.changes.last(node, write.change.revision, "spec") if write and key == CORDON else write
+        fault = indexes.fault_behind(first) if first else None
+        if fault is None or fault.until is None or at < fault.until:
+            return self.written(write)
+        holders = indexes.processes.faults_on(name, at, at, "cordoned" if key == CORDON else "tainted")
+        heirs = [each for each in holders if each.is_in_force(at)]
+        return [fault_link(heirs[-1], name)] if heirs else self.written(write)
 
     def _of_own_host(self, write: Write, step: Step) -> Link:
         """Explains a write that no decision of its host claims. A decision about the same object is only mentioned."""
@@ -173,7 +186,8 @@ class Causes:
         if wait.decision.rule == FAILING.rule and (peers := [each.peer for each in self._lasting(wait, span)]):
             servers = {peer: wait.decision.facts["servers"][peer] for peer in peers}
             step = replace(step, text=sentence(wait.decision._replace(facts={"servers": servers})))
-        return Link(wait, replace(step, time=min(step.time, span.until)), partial(self._causes, wait, span))
+        step, claims = replace(step, time=min(step.time, span.until)), _claims_of(wait, span.until)
+        return Link(wait, step, partial(self._causes, wait, span), claims=claims)
 
     def holding(self, subject: str, at: float) -> list[Link]:
         return [self.waiting(wait, instant(at)) for wait in self.indexes.decisions.holding(subject, at)]
@@ -224,6 +238,9 @@ class Causes:
             links += self._missing_replicas(noted)
         if noted.decision.rule == "taint-tolerated" and span is not None:
             links += self._restarted_toleration(noted, span.until)
+        if noted.decision.rule == "dependent-collected" and noted.write is not None:
+            change = noted.write.change
+            links = self.written(self.indexes.changes.last(change.subject, change.revision, "owner")) or links
         links = self._across_restart(noted, links)
         return links or self._busy_machine(noted, span) or self._without_trigger(noted)
 
@@ -392,9 +409,17 @@ class Causes:
         writes = [changes.last(counted.owner, counted.revision, "created", "spec")]
         if noted.write is None:
             writes += ledger.unreplaced(counted.owner, noted.time)[:1]
+        elif kind_of(counted.owner) == "Deployment":
+            writes.append(self._lost_set(noted.write))
         elif kind_of(counted.owner) == "DaemonSet":
             writes.append(changes.last(f"Node/{counted.place}", noted.write.change.revision, "created", "labels"))
         return self.written(max(filter(None, writes), key=lambda write: write.change.revision, default=None))
+
+    def _lost_set(self, creation: Write) -> Write | None:
+        """Returns the write that has taken a ReplicaSet from the Deployment which now creates another one."""
+        sets = self.indexes.changes.ever_owned(creation.change.owner)
+        losses = (each.last(creation.time, "owner", "deleting") or each.last(creation.time, "removed") for each in sets)
+        return max(filter(None, losses), key=lambda write: write.change.revision, default=None)
 
     def _missing_leader(self, noted: Noted) -> list[Link]:
         """A member that restarts stays without a leader only if it cannot hear the last one."""
@@ -477,7 +502,7 @@ class Causes:
         if own := self._in_last_boot(host, time, subject_of_process(host), EXITS):
             return self.decided(own)
         if fault := self.indexes.processes.fault_behind(downtime):
-            return fault_link(fault)
+            return fault_link(fault, host)
         if downtime.event in ("crash", "exited") and (stop := self._stop_order(host, time)):
             return self.decided(stop)
         text = "was paused" if downtime.is_pause else "ended"
@@ -516,7 +541,7 @@ class Causes:
         waits = self.holding(self._static_pod(downtime.host), at)
         first = next((wait for wait in waits if wait.step.rule == "container-backoff"), None) or self.down(downtime)
         faults = self.indexes.processes.holding_too(downtime, at)
-        later = [fault_link(fault) for fault in faults if fault is not first.fault]
+        later = [fault_link(fault, downtime.host) for fault in faults if fault is not first.fault]
         later += self._missing_kubelet(downtime, at)
         has_ended = first.fault is not None and first.fault.until is not None and first.fault.until < at
         return later if later and has_ended else [first, *later]
@@ -529,7 +554,9 @@ class Causes:
         kubelet = host_on(processes.machines[downtime.host], "kubelet")
         text = f"has to start {downtime.host} again, but does not run"
         step = Step(at, kubelet, text, "awaits-kubelet", self._static_pod(downtime.host), waits=True)
-        return [derived(step, [self.down(each)]) for each in islice(processes.downtimes(kubelet, at, at), 1)]
+        claims = [Claim(kubelet, "not running", at), Claim(downtime.host, "not running", at)]
+        downtimes = islice(processes.downtimes(kubelet, at, at), 1)
+        return [derived(step, [self.down(each)], claims=claims) for each in downtimes]
 
     def obstructed(self, obstacles: Sequence[Obstacle]) -> list[Link]:
         return [self._obstacle(obstacle) for obstacle in obstacles]
@@ -544,6 +571,15 @@ class Causes:
                 return fault_link(fault)
             case Hits() as hits:
                 return _hit(hits, obstacle.span)
+
+
+def _claims_of(wait: Noted, at: float) -> list[Claim]:
+    """Returns what the sentence of a wait says about nodes."""
+    rule, facts = wait.decision.rule, wait.decision.facts
+    if rule in TOLERATIONS:
+        return [Claim(f"Node/{facts['node']}", "tainted", at, facts["taint"])]
+    closed = facts["closed"] if rule == "pod-unschedulable" else {}
+    return [Claim(f"Node/{node}", "tainted" if taint else "cordoned", at, taint) for node, taint in closed.items()]
 
 
 def _noticeable(noted: Noted, silence: Silence) -> Silence:

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass
 
-from capstan.why.answer import YOU, Origin, Root, Step
+from capstan.why.answer import YOU, Claim, Origin, Root, Step
 from capstan.why.evidence import Fault
 from capstan.why.indexes.decisions import Noted
 from capstan.why.states.exhaustion import exhaustion_clause, is_exhaustion
@@ -27,6 +27,8 @@ class Link:
     fault: Fault | None = None
     starts_pod: bool = False
     root: Root | None = None
+    claims: Sequence[Claim] = ()
+    target: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +61,9 @@ class Part:
     """These are shown among the steps, and are no roots."""
     alike: Sequence[Link] = ()
     """The same root at further objects, such as the other nodes that are cordoned."""
+    claims: Sequence[Claim] = ()
+    route: Link | None = None
+    """The field that has sent these pods to a broken node. It is a root beside whatever has broken that node."""
 
     @property
     def roots(self) -> list[Link]:
@@ -92,20 +97,28 @@ class State:
     """The decision of one of the user's own hosts, if the state is that this host has made it."""
     lasts_at: float | None = None
     """The moment at which something is in the subject's way. Mere history has none."""
+    claims: Sequence[Claim] = ()
 
     @property
     def links(self) -> list[Link]:
         return [*self.history, *self.waits]
 
 
-def fault_link(fault: Fault) -> Link:
+def fault_link(fault: Fault, target: str = "") -> Link:
+    """`target` is the host, the node or the pod through which the fault acts on this chain, if that is known."""
     step = Step(fault.since, YOU, fault.text, "fault", facts={"id": fault.id, "action": fault.action})
-    return Link(("fault", fault.id), step, origin="fault", fault=fault)
+    return Link(("fault", fault.id, target), step, origin="fault", fault=fault, target=target)
 
 
-def derived(step: Step, causes: Sequence[Link] = (), origin: Origin | None = None, clause: str = "") -> Link:
+def derived(
+    step: Step,
+    causes: Sequence[Link] = (),
+    origin: Origin | None = None,
+    clause: str = "",
+    claims: Sequence[Claim] = (),
+) -> Link:
     """Returns the link for a step that is no decision and no write."""
-    return Link((step.time, step.host, step.text), step, lambda: causes, origin, clause)
+    return Link((step.time, step.host, step.text), step, lambda: causes, origin, clause, claims=claims)
 
 
 class Graph:
@@ -113,6 +126,7 @@ class Graph:
 
     def __init__(self, ends: Sequence[Link], lasts_at: float | None = None) -> None:
         self.lasts_at = lasts_at
+        self._ends = ends
         self._links = {link.key: link for link in ends}
         self.causes: dict[Hashable, list[Hashable]] = {}
         queue = list(self._links.values())
@@ -123,6 +137,11 @@ class Graph:
                 if cause.key not in self._links:
                     self._links[cause.key] = cause
                     queue.append(cause)
+
+    def targets_of(self, fault: Fault) -> set[str]:
+        """Returns those through which the fault has made the state, leaving aside why its pods exist."""
+        links = self.behind(self._ends, with_starts=False)
+        return {link.target for link in links if link.fault and link.fault.id == fault.id} - {""}
 
     def behind(self, ends: Sequence[Link], *, with_starts: bool = True) -> list[Link]:
         """Returns the links with all of their causes before them. Waits for each other form a cycle, which is cut."""

@@ -5,12 +5,12 @@ from dataclasses import replace
 from operator import attrgetter
 from typing import NamedTuple
 
-from capstan.why.answer import YOU, Answer, Difference, Origin, Root, Step
+from capstan.why.answer import YOU, Answer, Claim, Difference, Origin, Root, Step
 from capstan.why.chain import Graph, Link, Part, State
 from capstan.why.evidence import Fault
 from capstan.why.indexes.changes import Write, kind_of
-from capstan.why.states.in_force import still_acting
-from capstan.why.words import fault_clause, heal_text
+from capstan.why.states.in_force import concerning, still_acting
+from capstan.why.words import fault_claims, fault_clause, heal_text, returned_names
 from cluster.base.wording import listed
 from cluster.config.node_hosts import node_of_host
 from cluster.journal.decisions.overload import QUOTA
@@ -50,45 +50,84 @@ class Explained(NamedTuple):
     @property
     def named_roots(self) -> list[Link]:
         """The part's own roots, unless a fault explains it better."""
-        return [link for link in self.part.roots if link.root in self.cause.roots]
+        return [*(link for link in self.part.roots if link.root in self.cause.roots), *self._routes]
+
+    @property
+    def _routes(self) -> list[Link]:
+        return [self.part.route] if self.part.route else []
+
+    @property
+    def causes(self) -> list[Cause]:
+        """The part's cause, and then the field that has exposed its pods to that."""
+        return [self.cause, *(Cause((link.root,)) for link in self._routes if link.root)]
 
     @property
     def rank(self) -> Rank:
-        is_explained = bool(self.cause.roots) or self.cause.is_exhaustion
+        is_explained = any(cause.roots or cause.is_exhaustion for cause in self.causes)
         return Rank(self.part.is_remark, self.part.is_under_way, is_unexplained=not is_explained)
 
 
 def answer_of(subject: str, state: State, machines: Mapping[str, str]) -> Answer:
     of_parts = [link for part in state.parts for link in (*part.losses, *part.links, *part.context)]
     ends = [*state.links, *of_parts, *state.consequences]
-    graph = Graph([*ends, *(root for part in state.parts for root in part.roots)], state.lasts_at)
+    fields = [link for part in state.parts for link in (*part.roots, part.route) if link is not None]
+    graph = Graph([*ends, *fields], state.lasts_at)
     graph.drop_start(ends)
     explained = _by_importance(Explained(part, _cause_of_part(part, graph, machines)) for part in state.parts)
     named = [link for each in explained for link in each.named_roots]
     links = graph.behind([*named, *ends])
-    faults = sorted((link.fault for link in links if link.fault), key=attrgetter("since"))
+    faults = sorted(_faults_among(links), key=attrgetter("since"))
     steps = list(_in_order(links, graph))
     end = max([state.lasts_at or 0.0, *(step.time for step in steps)])
     healed = [fault for fault in faults if not _is_ended_by_kubelet(fault, steps)]
-    steps = sorted([*_heals(healed, end), *steps], key=attrgetter("time"))
+    steps = sorted([*_heals(healed, end, graph, machines), *steps], key=attrgetter("time"))
     if explained:
         headline, roots = _of_parts(state, explained, _outer_cause(links, graph, machines))
     else:
         headline, roots = _of_state(state, graph, machines)
-    headline += _aftermath(roots, faults, state.lasts_at)
+    blamed = [fault for fault in faults if fault.id in (root.fault for root in roots)]
+    headline += _aftermath(blamed, state.lasts_at) or _returns(blamed, graph, machines)
     differences = _differences(explained)
     if not explained and (state.waits or state.is_lacking):
         differences = (Difference("to be ready", state.text, roots=roots),)
     origin, _ = _beginnings(links)
-    return Answer(subject, headline, tuple(steps), origin, tuple(fault.id for fault in faults), differences, roots)
+    answer = Answer(subject, headline, tuple(steps), origin, tuple(fault.id for fault in faults), differences, roots)
+    blamed = [_as_named(fault, graph, machines) for fault in blamed]
+    return replace(answer, claims=tuple(_claims(state, links, blamed, machines)))
+
+
+def _faults_among(links: Iterable[Link]) -> list[Fault]:
+    """A fault has a link for each of its targets."""
+    return list({link.fault.id: link.fault for link in links if link.fault}.values())
+
+
+def _as_named(fault: Fault, graph: Graph, machines: Mapping[str, str]) -> Fault:
+    if graph.lasts_at is None or not fault.returns:
+        return fault
+    return concerning(fault, graph.targets_of(fault), machines, graph.lasts_at)
+
+
+def _claims(
+    state: State, links: Sequence[Link], named: Sequence[Fault], machines: Mapping[str, str]
+) -> Iterator[Claim]:
+    yield from state.claims
+    yield from (claim for part in state.parts for claim in part.claims)
+    yield from (claim for link in links for claim in link.claims)
+    if (at := state.lasts_at) is not None:
+        yield from (claim for fault in named if fault.is_in_force(at) for claim in fault_claims(fault, machines, at))
 
 
 def _in_order(links: Sequence[Link], graph: Graph) -> Iterator[Step]:
     """A wait that a later fault has kept up is shown after that fault."""
     times: dict[Hashable, float] = {}
+    shown: set[str] = set()
     for link in links:
         time = max([link.step.time, *(times[cause] for cause in graph.causes[link.key] if cause in times)])
         times[link.key] = time
+        if link.fault is not None:
+            if link.fault.id in shown:
+                continue
+            shown.add(link.fault.id)
         yield link.step if time == link.step.time else replace(link.step, time=time)
 
 
@@ -99,8 +138,12 @@ def _is_ended_by_kubelet(fault: Fault, steps: Sequence[Step]) -> bool:
     return is_pause and any(node_of_host(step.host).startswith("master-") for step in stops)
 
 
-def _heals(faults: Sequence[Fault], end: float) -> Iterator[Step]:
+def _heals(faults: Sequence[Fault], end: float, graph: Graph, machines: Mapping[str, str]) -> Iterator[Step]:
     for fault in faults:
+        returns = _as_named(fault, graph, machines).returned(end)
+        for time in sorted(set(returns.values()) - {fault.until}):
+            names = returned_names([name for name in returns if returns[name] == time], machines)
+            yield Step(time, YOU, f"ended the fault for {names}: {fault.text}", "return", facts={"id": fault.id})
         if fault.until is not None and fault.since < fault.until <= end and (text := heal_text(fault)):
             yield Step(fault.until, YOU, text, "heal", facts={"id": fault.id})
 
@@ -149,9 +192,9 @@ def _outer_cause(links: Sequence[Link], graph: Graph, machines: Mapping[str, str
     origin, beginnings = _beginnings(links)
     exhaustion = graph.exhaustion(links, is_alone=origin != "fault")
     if origin == "fault":
-        faults = [link.fault for link in beginnings if link.fault]
+        faults = [_as_named(fault, graph, machines) for fault in _faults_among(beginnings)]
         if graph.lasts_at is not None:
-            faults = still_acting(faults, machines, graph.lasts_at)
+            faults = still_acting(faults, graph.targets_of, machines, graph.lasts_at)
         roots = (Root("fault", fault_clause(fault, machines), fault.id) for fault in faults)
         return Cause((*roots, *_interventions(links, beginnings[0].step.time)), exhaustion)
     if full := next((link for link in links if link.origin and link.step.subject == QUOTA), None):
@@ -182,7 +225,9 @@ def _act(links: Sequence[Link]) -> Cause | None:
 def _can_harm(write: Write) -> bool:
     if write.touches(("created",)):
         return False
-    return kind_of(write.change.subject) == "Node" or write.touches(("deleting", "removed", "labels", "ready", "ended"))
+    return kind_of(write.change.subject) == "Node" or write.touches(
+        ("deleting", "removed", "labels", "owner", "ready", "ended")
+    )
 
 
 def _nearest_wait(links: Sequence[Link]) -> Cause:
@@ -209,7 +254,14 @@ def _by_importance(explained: Iterable[Explained]) -> list[Explained]:
 
 def _differences(explained: Sequence[Explained]) -> tuple[Difference, ...]:
     parts = (
-        Difference(part.wants, part.has, part.count, cause.roots) for part, cause in explained if not part.is_remark
+        Difference(
+            each.part.wants,
+            each.part.has,
+            each.part.count,
+            tuple(root for cause in each.causes for root in cause.roots),
+        )
+        for each in explained
+        if not each.part.is_remark
     )
     return tuple(dict.fromkeys(parts))
 
@@ -219,7 +271,7 @@ def _of_parts(state: State, explained: Sequence[Explained], earlier: Cause | Non
 
     `earlier` has led to the state without being in its way, like the fault after which a pod was created."""
     first = explained[0]
-    causes = [each.cause for each in explained if each.rank == first.rank]
+    causes = [cause for each in explained if each.rank == first.rank for cause in each.causes]
     if because := _because(causes):
         end = "" if because.endswith(".") else "."  # a quoted message may have its own
         return f"{state.text} because {because}{end}", _roots(causes)
@@ -231,15 +283,25 @@ def _of_parts(state: State, explained: Sequence[Explained], earlier: Cause | Non
     return f"{under_way} It came to this because {_because([earlier])}.", earlier.roots
 
 
-def _aftermath(roots: Sequence[Root], faults: Sequence[Fault], at: float | None) -> str:
+def _aftermath(named: Sequence[Fault], at: float | None) -> str:
     """Returns a sentence for a state that has outlasted all faults among its roots."""
-    named = [fault for fault in faults if fault.id in (root.fault for root in roots)]
     ends = [
         fault.until for fault in named if fault.until is not None and fault.until > fault.since and heal_text(fault)
     ]
     if at is None or not named or len(ends) < len(named) or max(ends) > at:
         return ""
     return f" {'That fault' if len(named) == 1 else 'The last of these faults'} ended {at - max(ends):.0f} s ago."
+
+
+def _returns(named: Sequence[Fault], graph: Graph, machines: Mapping[str, str]) -> str:
+    """Returns a sentence for the targets that a headline names, although their fault has ended for them."""
+    at = graph.lasts_at
+    if at is None:
+        return ""
+    back = {name: time for fault in named for name, time in _as_named(fault, graph, machines).returned(at).items()}
+    if not back:
+        return ""
+    return f" For {returned_names(back, machines)}, the fault ended {at - max(back.values()):.0f} s ago."
 
 
 def _roots(causes: Iterable[Cause]) -> tuple[Root, ...]:

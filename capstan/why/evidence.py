@@ -1,8 +1,8 @@
 """What the explainer knows of a run or of a running cluster."""
 
 import math
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 
 from capstan.history.effects import Effect
 from capstan.history.record import Operation
@@ -34,6 +34,8 @@ class Fault:
     """What it keeps from running until it ends. Unlike `effects`, these include the hosts that were down already."""
     containers: tuple[str, ...] = ()
     """The names to which a fault of pods is confined. It is empty if the fault names none."""
+    returns: tuple[tuple[str, float], ...] = ()
+    """The targets for which it has ended before it was healed, each with that time."""
 
     def may_hit(self, container: str) -> bool:
         """The record does not say which container is a pod's first."""
@@ -41,6 +43,46 @@ class Fault:
 
     def is_in_force(self, at: float) -> bool:
         return self.since <= at and (self.until is None or at < self.until)
+
+    @property
+    def held(self) -> set[str]:
+        """The targets for which it can end one by one."""
+        closing = (effect for effect in self.effects if effect.kind in ("cordoned", "tainted"))
+        return {name for effect in (*self.holds, *closing) for name in effect.targets}
+
+    def returned(self, at: float) -> dict[str, float]:
+        return {name: time for name, time in self.returns if time <= at}
+
+    def ended_for(self, returns: Mapping[str, float]) -> Fault:
+        """Returns the fault with effects that last only until each target's return. It is over after the last one."""
+        if not returns:
+            return self
+        effects, holds = (tuple(_until(returns, each)) for each in (self.effects, self.holds))
+        until = max(returns.values()) if self.held <= returns.keys() else self.until
+        return replace(self, until=until, effects=effects, holds=holds, returns=tuple(returns.items()))
+
+    def without(self, names: Collection[str]) -> Fault:
+        """Returns the part of the fault that concerns its other targets."""
+        if not names:
+            return self
+        effects, holds = (tuple(_without(names, each)) for each in (self.effects, self.holds))
+        rest = replace(self, effects=effects, holds=holds, returns=())
+        return rest.ended_for({name: time for name, time in self.returns if name not in names})
+
+
+def _until(returns: Mapping[str, float], effects: Iterable[Effect]) -> Iterator[Effect]:
+    for effect in effects:
+        by_end: dict[float, list[str]] = {}
+        for name in effect.targets:
+            by_end.setdefault(min(effect.until, returns.get(name, math.inf)), []).append(name)
+        # What a target has suffered after its return is the work of a later fault.
+        yield from (replace(effect, targets=tuple(by_end[end]), until=end) for end in by_end if effect.since <= end)
+
+
+def _without(names: Collection[str], effects: Iterable[Effect]) -> Iterator[Effect]:
+    for effect in effects:
+        if targets := tuple(name for name in effect.targets if name not in names):
+            yield replace(effect, targets=targets)
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,7 +1,7 @@
 """Answers questions about one run, or about a cluster up to one moment."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import replace
 from functools import lru_cache
 from operator import attrgetter
@@ -14,13 +14,14 @@ from capstan.why.conclusion import answer_of
 from capstan.why.differences.inquiry import Inquiry
 from capstan.why.differences.kinds import compare, state_of
 from capstan.why.dropped_records import cautious_answer
-from capstan.why.evidence import Evidence
+from capstan.why.evidence import Evidence, Fault
 from capstan.why.indexes.changes import kind_of, name_of
 from capstan.why.indexes.decisions import TAKEOVERS
 from capstan.why.indexes.index import Indexes
 from capstan.why.indexes.ledger import LOSSES
 from capstan.why.indexes.objects import Objects
 from capstan.why.indexes.own_decisions import question_of
+from capstan.why.obstacles import instant
 from capstan.why.precedents import Precedents
 from capstan.why.situation import Question, Situation
 from capstan.why.states.exhaustion import is_exhaustion
@@ -30,7 +31,7 @@ from capstan.why.states.objects import object_state, with_consequences
 from capstan.why.states.operations import operation_state
 from capstan.why.states.restores import evidence_at, restored_state
 from capstan.why.subjects import Subjects
-from capstan.why.words import title
+from capstan.why.words import fault_claims, in_force_text, title
 from cluster.base.errors import UsageError
 from cluster.base.printable import printable
 from cluster.journal.decisions.own_words import PREFIX
@@ -75,8 +76,24 @@ class Explainer:
         answer = self._answer_of(subject, self._state(subject, when))
         if when < self._evidence.now:
             answer = replace(answer, as_of=when)
-        others = (fault for fault in touching(self._indexes, subject, when) if fault.id not in answer.faults)
-        return replace(answer, in_force=tuple(fault.text for fault in others))
+        others = self._other_faults(subject, when, answer.faults)
+        claims = [
+            *answer.claims,
+            *(claim for each in others for claim in fault_claims(each, self._evidence.machines, when)),
+        ]
+        # A chain also passes through earlier moments, and a wait is looked at for an instant.
+        present = (replace(claim, time=when) for claim in claims if when <= claim.time <= instant(when).until)
+        return replace(
+            answer, in_force=self.in_force(subject, when, answer.faults), claims=tuple(dict.fromkeys(present))
+        )
+
+    def in_force(self, subject: str, at: float | None, named: Collection[str]) -> tuple[str, ...]:
+        """Returns the faults that touch a subject which is named in full, apart from those with the `named` IDs."""
+        when, machines = self._time(at), self._evidence.machines
+        return tuple(in_force_text(fault, machines, when) for fault in self._other_faults(subject, when, named))
+
+    def _other_faults(self, subject: str, at: float, named: Collection[str]) -> list[Fault]:
+        return [fault for fault in touching(self._indexes, subject, at) if fault.id not in named]
 
     def _answer_of(self, subject: str, state: State) -> Answer:
         conclude = cautious_answer if self._evidence.has_gaps else answer_of

@@ -1,9 +1,10 @@
 """The words for what is no component's decision: faults, users' writes, lost messages and ended processes."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from capstan.history.effects import NOT_RUNNING, ON_LINKS, Effect, EffectKind
 from capstan.history.fault_table import RESTARTED
+from capstan.why.answer import Claim, Condition
 from capstan.why.evidence import Fault
 from capstan.why.indexes.changes import kind_of, name_of
 from capstan.why.indexes.processes import component_of
@@ -38,6 +39,13 @@ _EFFECTS: Mapping[EffectKind, str] = {
     "lossy": "messages of {names} were lost",
     "slowed": "messages of {names} were delayed",
 }
+_HELD: Mapping[EffectKind, Condition] = {
+    "powered off": "off",
+    "ended": "not running",
+    "stopped": "not running",
+    "cordoned": "cordoned",
+    "tainted": "tainted",
+}
 _CHANGES: Mapping[Aspect, str] = {
     "created": "created {it}",
     "removed": "deleted {it}",
@@ -46,6 +54,7 @@ _CHANGES: Mapping[Aspect, str] = {
     "ended": "declared {it} {value}",
     "taints": "changed the taints of {it}",
     "pressure": "changed the pressure conditions of {it}",
+    "owner": "changed the owner reference of {it}",
     "spec": "changed {it}",
     "labels": "changed the labels of {it}",
 }
@@ -75,7 +84,9 @@ def fault_clause(fault: Fault, machines: Mapping[str, str]) -> str:
         return _cut_clause(cuts, machines)
     if is_alarm(fault):
         return "the store's alarm NOSPACE was raised"
-    targets = {effect.kind: effect.targets for effect in fault.effects}
+    targets: dict[EffectKind, list[str]] = {}
+    for effect in fault.effects:
+        targets.setdefault(effect.kind, []).extend(effect.targets)
     if "restored" in targets:
         return "the store was restored from a backup"
     if "cordoned" in targets and "evicted" in targets:
@@ -91,6 +102,18 @@ def fault_clause(fault: Fault, machines: Mapping[str, str]) -> str:
         if names := _targets(fault, kind, machines):
             return _about(names, words)
     return f"you injected the fault `{fault.text}`"
+
+
+def fault_claims(fault: Fault, machines: Mapping[str, str], at: float) -> list[Claim]:
+    """To name a fault as lasting says that it is in force, and holds the targets that have not returned."""
+    claims, fault = [Claim(fault.id, "in force", at)], fault.without(fault.returned(at))
+    for kind, condition in _HELD.items():
+        is_of_nodes = condition in ("cordoned", "tainted")
+        names = _targets(fault, kind, machines) if fault.holds or is_of_nodes else []
+        # The containers of a pod may be new ones, which the fault has not met.
+        names = [f"Node/{name}" if is_of_nodes else name for name in names if not name.startswith(POD)]
+        claims += (Claim(name, condition, at) for name in names)
+    return claims
 
 
 def _restart_clause(fault: Fault, machines: Mapping[str, str]) -> str:
@@ -145,6 +168,16 @@ def _cut_clause(cuts: Sequence[Effect], machines: Mapping[str, str]) -> str:
         near, far = far, near
     others = "the masters" if len(far) > 1 and set(far) == masters else listed(sorted(far))
     return f"{_about(near, '{names} {was} cut off')} from {others}"
+
+
+def returned_names(names: Collection[str], machines: Mapping[str, str]) -> str:
+    """A machine stands for its hosts."""
+    return listed(sorted(name_of(name) for name in names if machines.get(name) not in names))
+
+
+def in_force_text(fault: Fault, machines: Mapping[str, str], at: float) -> str:
+    returned = fault.returned(at)
+    return f"{fault.text} (ended for {returned_names(returned, machines)})" if returned else fault.text
 
 
 def heal_text(fault: Fault) -> str:

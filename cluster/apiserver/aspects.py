@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from cluster.api.meta import Object, condition, finalizers_of
+from cluster.api.meta import Object, condition, controller_of, finalizers_of
 from cluster.api.views import node_pressure
 from cluster.journal.decisions.values import Aspect
 
@@ -22,9 +22,17 @@ def changed_aspects(kind: str, old: Object | None, new: Object | None) -> Aspect
     before, after = old["metadata"], new["metadata"]
     if before.get("labels") != after.get("labels"):
         found["labels"] = True
+    if before.get("ownerReferences") != after.get("ownerReferences") and _has_other_controller(old, new):
+        found["owner"] = True
     if after.get("deletionTimestamp") and not before.get("deletionTimestamp"):
         found["deleting"] = list(finalizers_of(new))
     return found
+
+
+def _has_other_controller(old: Object, new: Object) -> bool:
+    """To adopt or to release an object is a controller's routine, and is left out."""
+    before, after = controller_of(old), controller_of(new)
+    return before is not None and after is not None and before.get("uid") != after.get("uid")
 
 
 def _of_any(old: Object, new: Object) -> Aspects:

@@ -7,7 +7,7 @@ are both causes. `unattended_ends` keeps these causes after the healing.
 
 from typing import NamedTuple
 
-from capstan.why.answer import Step
+from capstan.why.answer import Condition, Step
 from capstan.why.chain import Graph, Link, derived, fault_link
 from capstan.why.differences.inquiry import Inquiry
 from capstan.why.differences.manifest import place_of, root_at
@@ -18,6 +18,7 @@ from capstan.why.unattended_ends import ENDS, STARTS, outage_since_start
 from cluster.api import meta, views
 from cluster.api.pod_health import container_statuses
 from cluster.config.node_hosts import kubelet_of
+from cluster.faults.rules import POD
 
 _DOWN = ("container-backoff", "container-kept-down", "container-cannot-start", "container-awaits-api")
 
@@ -50,6 +51,8 @@ class Truth(NamedTuple):
     links: list[Link]
     restart: tuple[Link, ...] = ()
     root: Link | None = None
+    condition: Condition | None = None
+    """What `has` says of its containers, where that is more than a guess."""
 
 
 def truth_of(inquiry: Inquiry, pod: Object) -> Truth | None:
@@ -140,7 +143,7 @@ def _ended_for_good(inquiry: Inquiry, pod: Object, silent: list[Link]) -> Truth 
     if not links or not has_unreported_end(inquiry, pod):
         return None
     unreported = _unreported(inquiry, pod, silent, is_explained=any(map(_has_fault, links)))
-    return Truth("a pod whose container has ended", [*links, *unreported])
+    return Truth("a pod whose container has ended", [*links, *unreported], condition="down")
 
 
 def _unreported(inquiry: Inquiry, pod: Object, silent: list[Link], *, is_explained: bool) -> list[Link]:
@@ -165,10 +168,16 @@ def _unhealthy(inquiry: Inquiry, pod: Object, silent: list[Link]) -> Truth | Non
     if probing := waits.get("pod-awaits-probe"):
         # With the API, the kubelet would have taken the pod out of its Services.
         return Truth("a pod that does not pass its probe", [*restarts, probing, *silent])
+    pause = pause_of(inquiry, pod)
+    return Truth("a pod that is paused", [pause], condition="paused") if pause else None
+
+
+def pause_of(inquiry: Inquiry, pod: Object) -> Link | None:
+    """Returns the fault that keeps a container of the pod paused. One that has started since was not met by it."""
     starts = [noted for noted in _latest_of_containers(inquiry, pod).values() if noted.decision.rule in STARTS]
-    hits = [fault for start in starts for fault in _own_hits(inquiry, pod, start)]
-    pauses = [fault for fault in hits if any(effect.kind == "stopped" for effect in fault.effects)]
-    return Truth("a pod that is paused", [fault_link(pauses[0])]) if pauses else None
+    hits = (fault for start in starts for fault in _own_hits(inquiry, pod, start))
+    pause = next((fault for fault in hits if any(effect.kind == "stopped" for effect in fault.effects)), None)
+    return pause and fault_link(pause, POD + meta.key_of(pod))
 
 
 def _unknown_to_kubelet(inquiry: Inquiry, pod: Object, silent: list[Link]) -> Truth | None:
@@ -192,7 +201,12 @@ def _unknown_to_kubelet(inquiry: Inquiry, pod: Object, silent: list[Link]) -> Tr
         has = "a pod whose container is down and is not restarted"
     text = f"{work} {meta.name_of(pod)}, since it has had no list of its pods since its own start"
     step = Step(at, kubelet, text, "awaits-pod-list", subject(pod), waits=True)
-    return Truth(has, [*hits, derived(step, [restart, *silent])], (restart,))
+    return Truth(
+        has,
+        [*hits, derived(step, [restart, *silent])],
+        (restart,),
+        condition="not running" if reboots or hits else None,
+    )
 
 
 def _kept_down(inquiry: Inquiry, pod: Object, silent: list[Link]) -> Truth | None:
@@ -201,7 +215,7 @@ def _kept_down(inquiry: Inquiry, pod: Object, silent: list[Link]) -> Truth | Non
     if not waits:
         return None
     needs_api = any(wait.step.rule == "container-awaits-api" for wait in waits)
-    return Truth("a pod whose container is down", [*waits, *silent] if needs_api else waits)
+    return Truth("a pod whose container is down", [*waits, *silent] if needs_api else waits, condition="down")
 
 
 def _own_hits(inquiry: Inquiry, pod: Object, start: Noted) -> list[Fault]:
@@ -215,7 +229,8 @@ def _hits_after(inquiry: Inquiry, pod: Object, start: Noted) -> list[Fault]:
     for fault in inquiry.causes.indexes.faults_on_subject(subject(pod)):
         kinds = {effect.kind for effect in fault.effects}
         has_killed = "ended" in kinds and start.time < fault.since <= inquiry.at
-        is_pausing = "stopped" in kinds and fault.is_in_force(inquiry.at) and start.time < fault.since
+        is_held = fault.is_in_force(inquiry.at) and POD + meta.key_of(pod) not in fault.returned(inquiry.at)
+        is_pausing = "stopped" in kinds and is_held and start.time < fault.since
         if has_killed or is_pausing:
             hits.append(fault)
     return hits

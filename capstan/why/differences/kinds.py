@@ -57,7 +57,8 @@ def state_of(inquiry: Inquiry, name: str) -> State:
         return State(f"{meta.name_of(obj)} is not evicted", parts=parts)
     if obj["kind"] in ("Pod", "Node") or meta.deleting(obj):
         recorded = object_state(causes, name, inquiry.at)
-        return replace(recorded, text=text, parts=parts, is_settled=False) if parts else recorded
+        claims = recorded.claims if text == recorded.text else ()
+        return replace(recorded, text=text, parts=parts, is_settled=False, claims=claims) if parts else recorded
     if not parts:
         return latest_change(causes, name, text, inquiry.at)
     return State(text, consequences=effects, parts=parts)

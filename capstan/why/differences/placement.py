@@ -21,6 +21,7 @@ from capstan.why.differences.manifest import (
 )
 from capstan.why.indexes.changes import Write
 from capstan.why.indexes.objects import Object, subject
+from capstan.why.indexes.returns import CORDON
 from capstan.why.words import title
 from cluster.api import meta, views
 from cluster.api.core.volume_views import claims_of, is_bound, reachable_from
@@ -36,7 +37,6 @@ from cluster.scheduler.snapshot import Snapshot
 
 _WANTS, _HAS = "a node", "none"
 _CLOSING = ("NodeUnschedulable", "TaintToleration")
-_CORDON = "node.kubernetes.io/unschedulable"
 _MOST_CLOSED = 8
 _MOST_LABEL_WRITES = 5
 """The search for the write that has removed a label goes back through so many. Each costs a view of all objects."""
@@ -100,7 +100,7 @@ def _of_claims(inquiry: Inquiry, pod: Object, place: Place, links: Sequence[Link
     return []
 
 
-def _snapshot(inquiry: Inquiry) -> Snapshot:
+def snapshot_of(inquiry: Inquiry) -> Snapshot:
     if Snapshot not in inquiry.memory:
         snapshot = inquiry.memory[Snapshot] = Snapshot(inquiry.objects)
         for node in inquiry.objects.list("Node"):
@@ -115,7 +115,7 @@ def _of_filters(inquiry: Inquiry, pod: Object, place: Place, links: Sequence[Lin
     """Each filter is a part. Nodes that would do if they were open come first, and then the largest group.
 
     A filter that refuses an open node is a root even if a fault has closed another node, since mending either helps."""
-    snapshot, info = _snapshot(inquiry), PodInfo.of(pod)
+    snapshot, info = snapshot_of(inquiry), PodInfo.of(pod)
     check = PodFilters(info, snapshot)
     nodes = [snapshot.nodes[name] for name in info.only_nodes or snapshot.names if name in snapshot.nodes]
     by_filter = {} if check.blocked else _refusing_filters(nodes, check)
@@ -181,12 +181,12 @@ def _closings(inquiry: Inquiry, pod: PodInfo, nodes: Sequence[NodeInfo]) -> _Clo
         by_key = {taint["key"]: changes.tainting(name, revision, taint["key"]) for taint in taints}
         cordon = changes.last(name, revision, "spec") if views.node_unschedulable(node) else None
         if cordon is not None:  # a controller manager may not have added its taint
-            by_key.setdefault(_CORDON, cordon)
+            by_key.setdefault(CORDON, cordon)
         evicting = {taint["key"] for taint in views.taints(node) if taint["effect"] == "NoExecute"}
         if cordon is not None and _is_of_drain(inquiry, cordon):
-            evicting.add(_CORDON)
+            evicting.add(CORDON)
         writes = sorted((key not in evicting, write.time, key) for key, write in by_key.items() if write is not None)
-        links = inquiry.causes.written(*(by_key[key] for *_, key in writes))
+        links = [link for *_, key in writes for link in inquiry.causes.closing(name, key, by_key[key], inquiry.at)]
         found.decisive.extend(links[:1])
         found.others.extend(links[1:])
     return found

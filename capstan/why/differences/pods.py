@@ -3,10 +3,11 @@
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import replace
 
-from capstan.why.answer import Step
+from capstan.why.answer import Claim, Step
 from capstan.why.chain import Link, Part, derived, fault_link
 from capstan.why.differences import containers
-from capstan.why.differences.cut_off_pods import has_unreported_end, restarts_from_caches, truth_of
+from capstan.why.differences.broken_nodes import route_of
+from capstan.why.differences.cut_off_pods import has_unreported_end, pause_of, restarts_from_caches, truth_of
 from capstan.why.differences.inquiry import Comparison, Inquiry
 from capstan.why.differences.manifest import (
     Place,
@@ -51,9 +52,9 @@ def compare_pod(inquiry: Inquiry, pod: Object) -> Comparison:
     if not views.pod_node(pod):
         return Comparison(f"{name} stays Pending", without_node(inquiry, pod, state.waits))
     if views.pod_phase(pod) == "Failed":
-        return Comparison(state.text, [_failed(inquiry, pod, links)])
+        return Comparison(state.text, [_with_route(inquiry, pod, _failed(inquiry, pod, links))])
     if not views.pod_ready(pod):
-        return Comparison(state.text, [_unready(inquiry, pod, links)])
+        return Comparison(state.text, [_with_route(inquiry, pod, _unready(inquiry, pod, links))])
     if not truth_of(inquiry, pod) and (restarts := restarts_from_caches(inquiry, pod)):
         text = f"{name} runs on {views.pod_node(pod)} without the API, after a container was restarted"
         return Comparison(text, [Part(_WANTS, "one with a restart that the API lacks", restarts, is_remark=True)])
@@ -68,6 +69,12 @@ def compare_pod(inquiry: Inquiry, pod: Object) -> Comparison:
             f"{name} is ready now, but keeps restarting", [replace(fault, has="a pod that keeps restarting")]
         )
     return Comparison(state.text, [Part(_WANTS, "a pod that is slow", state.waits)] if state.waits else ())
+
+
+def _with_route(inquiry: Inquiry, pod: Object, part: Part) -> Part:
+    """A pod that has a mistake of its own, or is only starting, would be no better off on another node."""
+    found = None if part.root or part.is_under_way else route_of(inquiry, pod)
+    return part if found is None else replace(part, route=found[0], context=[*part.context, *found[1]])
 
 
 def _lost_label(inquiry: Inquiry, pod: Object) -> Link | None:
@@ -267,22 +274,25 @@ def _belief(inquiry: Inquiry, pod: Object) -> Part | None:
     if restart is not None:
         since = max(since, restart.time)
     silent = causes.blocked(kubelet_of(node), at)
+    step = Step(at, "apiserver", f"still shows {name} on {node} as ready", "stale-status", subject(pod), waits=True)
+    claims = [Claim(subject(pod), "ready", at)]
     if found := truth_of(inquiry, pod):
-        step = Step(at, "apiserver", f"still shows {name} on {node} as ready", "stale-status", subject(pod), waits=True)
+        claims += [Claim(subject(pod), found.condition, at)] if found.condition else []
         part = Part(_WANTS, found.has, [derived(step, found.links)], found.root, is_beside_fault=True, is_belief=True)
-        return replace(part, losses=found.restart, context=silent)
+        return replace(part, losses=found.restart, context=silent, claims=claims)
     if off := causes.indexes.processes.faults_on(node, since, at, "powered off"):
-        has, truth = f"a pod that has ended with {node}", [fault_link(off[0]), *silent]
+        has, truth = f"a pod that has ended with {node}", [fault_link(off[0], node), *silent]
+        claims.append(Claim(subject(pod), "down", at))
     elif silent:
         has, truth = f"a pod that may not be ready, since the kubelet of {node} is silent", silent
     else:
-        faults = causes.indexes.faults_on_subject(subject(pod))
-        paused = [f for f in faults if f.is_in_force(at) and any(effect.kind == "stopped" for effect in f.effects)]
-        if not paused:
+        pause = pause_of(inquiry, pod)
+        if pause is None:
             return None
-        has, truth = "a pod that is paused", [fault_link(paused[0])]
-    step = Step(at, "apiserver", f"still shows {name} on {node} as ready", "stale-status", subject(pod), waits=True)
+        has, truth = "a pod that is paused", [pause]
+        claims.append(Claim(subject(pod), "paused", at))
     unnoticed = awaiting_verdict(causes, node, subject(pod), at) if silent else []
     is_guess = bool(silent) and not off
     waits = [] if silent else causes.holding(subject(pod), at)  # as for the grace period after a failed probe
-    return Part(_WANTS, has, [derived(step, [*truth, *unnoticed, *waits])], is_belief=True, is_guess=is_guess)
+    links = [derived(step, [*truth, *unnoticed, *waits])]
+    return Part(_WANTS, has, links, is_belief=True, is_guess=is_guess, claims=claims)

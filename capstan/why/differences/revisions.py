@@ -2,9 +2,10 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
-from capstan.why.chain import Part, derived
+from capstan.why.chain import Link, derived
 from capstan.why.differences.inquiry import Comparison, Inquiry
 from capstan.why.differences.jobs import compare_job
 from capstan.why.differences.manifest import Place, place_of, value_at
@@ -54,19 +55,21 @@ def compare_job_of_revision(inquiry: Inquiry, job: Object) -> Comparison:
 def _of_copy(inquiry: Inquiry, copy: Object, comparison: Comparison) -> Comparison:
     """`copy` is the pod or the Job that was made from a template."""
     place = place_of(inquiry, copy)
-    return comparison._replace(parts=[_in_older_template(inquiry, copy, place, part) for part in comparison.parts])
+    reworded = partial(_in_older_template, inquiry, copy, place)
+    parts = [replace(part, root=reworded(part.root), route=reworded(part.route)) for part in comparison.parts]
+    return comparison._replace(parts=parts)
 
 
-def _in_older_template(inquiry: Inquiry, copy: Object, place: Place, part: Part) -> Part:
+def _in_older_template(inquiry: Inquiry, copy: Object, place: Place, link: Link | None) -> Link | None:
     """Rewords a root whose field has been changed in the workload since the copy was created."""
-    link, name = part.root, title(subject(copy))
+    name = title(subject(copy))
     if link is None or link.root is None or link.root.subject != subject(place.owner):
-        return part
+        return link
     field = link.root.field
     if not field.startswith(place.prefix) or _OLDER in link.step.facts:
-        return part
+        return link
     if _agrees(value_at(place.owner, field), value_at(copy, field.removeprefix(place.prefix)), field):
-        return part
+        return link
     text = f"{name} still has an older template, in which {link.root.text}"
     if copy["kind"] == "Job":
         text += ", and only a new Job gets the new one"
@@ -76,7 +79,7 @@ def _in_older_template(inquiry: Inquiry, copy: Object, place: Place, part: Part)
     created = history.writes[0].time if history else link.step.time
     words = f"wrote {field} of {place} as {name} has it, and changed it later"
     step = replace(link.step, time=created, text=words, facts={**link.step.facts, _OLDER: subject(copy)})
-    return replace(part, root=replace(derived(step, origin="request"), root=replace(link.root, text=text)))
+    return replace(derived(step, origin="request"), root=replace(link.root, text=text))
 
 
 def _agrees(of_template: Any, of_copy: Any, field: str) -> bool:

@@ -7,6 +7,7 @@ from capstan.why.answer import Step
 from capstan.why.causes import MAX_ALIKE
 from capstan.why.chain import Link, Part, derived, fault_link
 from capstan.why.differences import placement
+from capstan.why.differences.broken_nodes import route_of
 from capstan.why.differences.inquiry import Comparison, Inquiry
 from capstan.why.differences.manifest import missing, place_of, root_at, template_of
 from capstan.why.differences.pods import parts_of_pods
@@ -46,6 +47,9 @@ def _with_pods(inquiry: Inquiry, workload: Object, wanted: int, pods: Sequence[O
         else f"{ready} of {counted(wanted, 'pod')} ready"
     )
     of_pods = parts_of_pods(inquiry, active)
+    if of_pods and all(part.is_under_way for part in of_pods) and any(route_of(inquiry, pod) for pod in active):
+        # A kubelet rejects such a pod within a moment, and the controller makes the next one.
+        of_pods = [part for part in _failures(inquiry, workload, pods) if part.route] or of_pods
     lacking, outdated = wanted - len(active), len(older_pods(inquiry, workload, active))
     held = _of_controller(inquiry, workload, pods, lacking, outdated)
     held = [part for part in held if part.links or part.root or not of_pods]
@@ -125,7 +129,14 @@ def _failures(inquiry: Inquiry, workload: Object, pods: Sequence[Object]) -> lis
     if node and inquiry.objects.lacks(f"Node/{node}"):
         return [missing(inquiry, template_of(inquiry, workload), "spec.nodeName", f"Node/{node}", "no pod")]
     failed = sorted((pod for pod in pods if views.pod_phase(pod) == "Failed"), key=meta.revision_of)
-    return inquiry.parts_of(failed[-1:])
+    # A kubelet notes its reason only when its write is answered, so the latest pod may have none yet.
+    found = (inquiry.parts_of([pod]) for pod in reversed(failed[-2:]) if _has_recorded_end(inquiry, pod))
+    return next(found, None) or inquiry.parts_of(failed[-1:])
+
+
+def _has_recorded_end(inquiry: Inquiry, pod: Object) -> bool:
+    indexes = inquiry.causes.indexes
+    return indexes.changes.last(subject(pod), meta.revision_of(pod), "ended") in indexes.decisions.behind
 
 
 def _not_available(inquiry: Inquiry, workload: Object, active: Sequence[Object]) -> list[Part]:
@@ -217,8 +228,11 @@ def _tainted_nodes(inquiry: Inquiry, daemonset: Object, nodes: Sequence[Object])
         by_key.setdefault((views.untolerated_taint(views.taints(node), tolerations) or {})["key"], []).append(node)
     parts, changes = [], inquiry.causes.indexes.changes
     for key, alike in by_key.items():
-        writes = (changes.tainting(subject(node), meta.revision_of(node), key) for node in alike[:MAX_ALIKE])
+        writes = {
+            subject(node): changes.tainting(subject(node), meta.revision_of(node), key) for node in alike[:MAX_ALIKE]
+        }
+        links = [link for node in writes for link in inquiry.causes.closing(node, key, writes[node], inquiry.at)]
         root = placement.untolerated(inquiry, template_of(inquiry, daemonset), alike, tolerations)
-        part = Part("a pod on each node", "none on these", inquiry.causes.written(*writes), root)
+        part = Part("a pod on each node", "none on these", links, root)
         parts.append(replace(part, count=len(alike)))
     return parts

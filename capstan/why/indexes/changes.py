@@ -104,6 +104,9 @@ class ChangeIndex:
                     owners.append(history.subject)
         return list(found)
 
+    def ever_owned(self, owner: str) -> list[ObjectHistory]:
+        return list(self._owned.get(owner, ()))
+
     def back_from(self, subject: str, revision: float, aspects: tuple[Aspect, ...]) -> Iterator[Write]:
         """Yields one object's writes of these aspects up to the revision, the latest first."""
         writes = self.by_subject.get(subject, ())

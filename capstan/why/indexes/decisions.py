@@ -13,6 +13,7 @@ from cluster.journal.records import Record
 
 STORE = "leader:store"
 TAKEOVERS = ("raft-won", "lease-acquired")
+TOLERATIONS = ("taint-tolerated", "taint-tolerated-for-ever")
 _LEASE_ENDS = ("lease-lost", "lease-released")
 _TIME = attrgetter("time")
 _NUMBER = attrgetter("number")
@@ -132,7 +133,16 @@ class DecisionIndex:
 
     def holding(self, subject: str, at: float) -> list[Noted]:
         """Returns the waits about the subject that hold at that time."""
-        return [wait for wait in self.waits.get(subject, ()) if wait.time <= at < self.end_of(wait)]
+        waits = (wait for wait in self.waits.get(subject, ()) if wait.time <= at < self.end_of(wait))
+        return [wait for wait in waits if not self._is_taint_gone(wait, at)]
+
+    def _is_taint_gone(self, wait: Noted, at: float) -> bool:
+        """The controller notes nothing about a pod when its node loses the taint that the pod has tolerated."""
+        if wait.decision.rule not in TOLERATIONS:
+            return False
+        node = self._changes.named(f"Node/{wait.decision.facts['node']}", at)
+        taints = node.value(at, "taints") if node else None
+        return taints is not None and wait.decision.facts["taint"] not in taints
 
     def awaiting(self, subject: str, at: float) -> list[Noted]:
         """Returns the waits of other subjects for this one."""

@@ -1,17 +1,19 @@
 """All indexes of one body of evidence. They are built once, so that a question reads only what concerns it."""
 
 from collections import defaultdict
+from dataclasses import replace
 from functools import cached_property
 
 from capstan.why.anomalies import Anomalies
 from capstan.why.evidence import Evidence, Fault
-from capstan.why.indexes.changes import ChangeIndex, Write, kind_of
+from capstan.why.indexes.changes import ChangeIndex, Write, kind_of, name_of
 from capstan.why.indexes.decisions import DecisionIndex
 from capstan.why.indexes.ledger import Ledger
 from capstan.why.indexes.objects import Objects
 from capstan.why.indexes.own_decisions import OwnDecisions
 from capstan.why.indexes.own_messages import OwnMessages
 from capstan.why.indexes.processes import PROCESS_EVENTS, Processes, component_of
+from capstan.why.indexes.returns import added_taints, first_tainting, with_returns
 from capstan.why.obstacles import Obstacles
 from capstan.why.states.busy_machine import BusyMachine
 from cluster.api import meta
@@ -30,12 +32,13 @@ class Indexes:
         notes: dict[str, list[Record]] = defaultdict(list)
         for note in evidence.notes:
             notes["process" if note[4] in PROCESS_EVENTS else note[4]].append(note)
-        self.evidence = evidence
         self.roles = notes["role"]
         self.orphans_removed = {note[5]["pod"]: note[0] for note in notes[ORPHAN_REMOVED]}
         """When a kubelet has removed each pod that it found without an object, by the pod's uid."""
         self.added = frozenset(host for host in evidence.machines if component_of(host) in evidence.added)
         self.changes = ChangeIndex(map(self._with_own_writer, notes[CHANGE]))
+        faults = with_returns(evidence.faults, Processes(evidence, notes["process"]), self.changes)
+        self.evidence = evidence = replace(evidence, faults=faults)
         self.processes = Processes(evidence, notes["process"])
         self.decisions = DecisionIndex(notes[DECISION], self.changes, self.processes)
         self.own = OwnDecisions(self.decisions.all)
@@ -83,8 +86,12 @@ class Indexes:
             effects = {effect.kind for effect in fault.effects}
             if write.touches(("deleting", "removed")) and not effects.isdisjoint(_DELETING):
                 return fault
-            if kind_of(subject) == "Node" and "spec" in write.change.aspects:
-                return fault
-            if "tainted" in effects and "taints" in write.change.aspects:
-                return fault
+            if kind_of(subject) != "Node" or name_of(subject) in fault.returned(write.time):
+                continue
+            if "tainted" not in effects:
+                if write.touches(("spec",)):
+                    return fault
+            elif write.touches(("taints",)):
+                if not added_taints(self.changes, write) or write is first_tainting(self.changes, subject, fault.since):
+                    return fault
         return None

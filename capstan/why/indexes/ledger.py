@@ -95,7 +95,8 @@ class Ledger:
             return
         before = self._counted_in.get(change.uid)
         after = before if before and before.owner == change.owner else self._account(change.owner)
-        if write.touches(LOSSES):
+        # An owner goes by its uid, so it has lost a pod whose reference keeps only the name.
+        if write.touches(LOSSES) or (before is after and write.touches(("owner",))):
             self._lost.add(change.uid)
             if before is None:  # the pod is older than the record
                 after.active += 1

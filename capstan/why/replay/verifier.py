@@ -39,8 +39,9 @@ def verified(answer: Answer, evidence: Evidence, recording: Recording, at: float
     explainer = Explainer(evidence)
     question, original = explainer.question(answer.subject, at), explainer.situation(answer.subject, at)
     found = Verifier(Oracle(recording, [question]), evidence, answer, question, original).verified()
-    proven = {fault.text for fault in evidence.faults if fault.id in (root.fault for root in found.roots)}
-    found = replace(found, in_force=tuple(text for text in found.in_force if text not in proven))
+    if found.in_force:
+        named = {*found.faults, *(root.fault for root in found.roots)}
+        found = replace(found, in_force=explainer.in_force(found.subject, at, named))
     secrets = evidence.secrets()
     return found if secrets is None else secrets.in_value(found)
 

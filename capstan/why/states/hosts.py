@@ -1,8 +1,9 @@
 """The states of roles, hosts and machines."""
 
 import math
+from dataclasses import replace
 
-from capstan.why.answer import Step
+from capstan.why.answer import Claim, Step
 from capstan.why.causes import Causes
 from capstan.why.chain import Link, State, derived
 from capstan.why.indexes.decisions import STORE, TAKEOVERS, Noted
@@ -44,7 +45,7 @@ def role_state(causes: Causes, role: str, at: float) -> State:
     earlier = causes.indexes.decisions.last(role, math.nextafter(takeover.time, -math.inf), *TAKEOVERS)
     if earlier is not None and earlier.host == takeover.host:
         leads += " again, after it had stopped leading"
-    return State(leads, [causes.decided(takeover)])
+    return State(leads, [causes.decided(takeover)], claims=[Claim(takeover.host, "leading", at)])
 
 
 def _without_successor(causes: Causes, takeover: Noted, at: float) -> list[Link]:
@@ -89,8 +90,12 @@ def awaiting_role(causes: Causes, component: str, work: str, subject: str, at: f
 
 def host_state(causes: Causes, host: str, at: float) -> State:
     if downtime := next(causes.indexes.processes.downtimes(host, at, at), None):
-        text = f"{host} is paused" if downtime.is_pause else f"{host} is down"
-        return State(text, causes.held_down(downtime, at), lasts_at=at)
+        claim = Claim(host, "paused" if downtime.is_pause else "down", at)
+        return State(f"{host} is {claim.condition}", causes.held_down(downtime, at), lasts_at=at, claims=[claim])
+    return replace(_running_host(causes, host, at), claims=[Claim(host, "running", at)])
+
+
+def _running_host(causes: Causes, host: str, at: float) -> State:
     if waits := causes.blocked(host, at):
         restarts = [causes.started(host, at)] if causes.indexes.processes.last_end(host, at) else []
         return State(f"{host} runs, but cannot do its work", waits=waits, consequences=restarts)

@@ -1,6 +1,6 @@
 """Finds the faults in force that touch an object, and those that have taken over from a fault that has ended."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence, Set
 
 from capstan.why.evidence import Fault
 from capstan.why.indexes.changes import kind_of, name_of
@@ -27,13 +27,33 @@ def touching(indexes: Indexes, subject: str, at: float) -> list[Fault]:
     return [
         fault
         for fault in faults
-        if _is_on_all_apiservers(fault) or _targets(fault) & places or subjects.intersection(fault.subjects)
+        if _is_on_all_apiservers(fault)
+        or _targets(fault.without(fault.returned(at))) & places
+        or subjects.intersection(fault.subjects).difference(map(_subject_of, fault.returned(at)))
     ]
 
 
-def still_acting(faults: Sequence[Fault], machines: Mapping[str, str], at: float) -> list[Fault]:
-    """Returns the faults that explain a state which lasts at that time. The others have at most begun it."""
-    acting = [fault for fault in faults if not _is_taken_over(fault, faults, machines, at)]
+def _subject_of(target: str) -> str:
+    return f"Pod/{target.removeprefix(POD)}" if target.startswith(POD) else f"Node/{target}"
+
+
+def concerning(fault: Fault, targets: Set[str], machines: Mapping[str, str], at: float) -> Fault:
+    """Returns the part of a fault that explains a state which lasts, and which it has made through these targets.
+
+    A target that has returned is left out, unless the state has come about through it."""
+    returned, own = fault.returned(at).keys(), {*targets, *(machines.get(name, name) for name in targets)}
+    if targets and targets <= returned:
+        return fault.without(fault.held - own)
+    return fault if fault.held <= returned else fault.without(returned - own)
+
+
+def still_acting(
+    faults: Sequence[Fault], targets_of: Callable[[Fault], Set[str]], machines: Mapping[str, str], at: float
+) -> list[Fault]:
+    """Returns the faults that explain a state which lasts at that time. The others have at most begun it.
+
+    `targets_of` returns those through which a fault has made the state, or none if they are not known."""
+    acting = [fault for fault in faults if not _is_taken_over(fault, targets_of(fault), faults, machines, at)]
     acting = [fault for fault in acting if not _is_void_cut(fault, faults, at)] or acting
     if sufficient := [fault for fault in acting if _stops_api(fault, machines, at)]:
         masters = {machine for host, machine in machines.items() if component_of(host) in _CONTROL_PLANE}
@@ -61,12 +81,14 @@ def _is_only_on(fault: Fault, places: set[str], machines: Mapping[str, str]) -> 
     return bool(own) and own <= places
 
 
-def _is_taken_over(fault: Fault, faults: Sequence[Fault], machines: Mapping[str, str], at: float) -> bool:
-    """Returns whether it has ended while others have kept all of its machines in trouble since."""
+def _is_taken_over(
+    fault: Fault, targets: Set[str], faults: Sequence[Fault], machines: Mapping[str, str], at: float
+) -> bool:
+    """Returns whether it has ended while others have kept its machines in trouble since."""
     if fault.until is None or fault.until == fault.since or fault.until > at:
         return False
     successors = (each for each in faults if each.is_in_force(fault.until) and each.is_in_force(at))
-    own = _machines_of(fault, machines)
+    own = {machines.get(name, name) for name in targets if not name.startswith(POD)} or _machines_of(fault, machines)
     return bool(own) and own <= {name for each in successors for name in _machines_of(each, machines)}
 
 

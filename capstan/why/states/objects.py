@@ -10,11 +10,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import takewhile
 
-from capstan.why.answer import Step
+from capstan.why.answer import Claim, Step
 from capstan.why.causes import MAX_ALIKE, Causes
 from capstan.why.chain import Link, State, derived
 from capstan.why.indexes.changes import ObjectHistory, Write, kind_of, name_of
 from capstan.why.indexes.ledger import LOSSES
+from capstan.why.indexes.returns import CORDON
 from capstan.why.obstacles import BRIEF, Span, instant
 from capstan.why.states.hosts import awaiting_role
 from capstan.why.words import title
@@ -96,12 +97,12 @@ def _awaiting_kubelet(causes: Causes, node: str, work: str, subject: str, at: fl
     blocked = causes.blocked(kubelet, at) if node else []
     if not blocked:
         return []
-    obstacle = "gets no write through to the API"
+    obstacle, claim = "gets no write through to the API", Claim(kubelet, "running", at)
     if downtime := next(causes.indexes.processes.downtimes(kubelet, at, at), None):
-        obstacle = "is paused" if downtime.is_pause else "is down"
-    return [
-        derived(Step(at, kubelet, f"has to {work}, but {obstacle}", "awaits-kubelet", subject, waits=True), blocked)
-    ]
+        claim = Claim(kubelet, "paused" if downtime.is_pause else "down", at)
+        obstacle = f"is {claim.condition}"
+    step = Step(at, kubelet, f"has to {work}, but {obstacle}", "awaits-kubelet", subject, waits=True)
+    return [derived(step, blocked, claims=[claim])]
 
 
 def awaiting_verdict(causes: Causes, node: str, subject: str, at: float) -> list[Link]:
@@ -164,20 +165,23 @@ def _pod(causes: Causes, pod: ObjectHistory, at: float) -> State:
         return State(f"{name} is not ready yet" if waits else f"{name} is starting on {node}", placed, waits)
     links = causes.written(readiness)
     if not readiness.change.aspects["ready"]:
-        return _unready_pod(causes, pod, links, at)
+        return replace(_unready_pod(causes, pod, links, at), claims=[Claim(subject, "not ready", at)])
     if at > readiness.time and (waits := _awaiting_kubelet(causes, node, f"report on {name}", subject, at)):
         return State(f"{name} still counts as ready, but its kubelet is silent", placed, waits)
     if waits := _short_of_cpu(causes, subject, at):
         return State(f"{name} is ready, but slow", placed, waits)
+    claims = [Claim(subject, "ready", at), Claim(subject, "running", at)]
     # A kubelet that cannot write for a while reports a restart without the lapse of readiness that went with it.
     restart = causes.indexes.decisions.last(subject, at, "container-restarted")
     unready = causes.indexes.changes.last(subject, readiness.change.revision - 1, "ready")
     if restart and (unready is None or restart.time > readiness.time):
-        return State(f"{name} runs on {node}, after a container was restarted", [causes.decided(restart)])
+        return State(
+            f"{name} runs on {node}, after a container was restarted", [causes.decided(restart)], claims=claims
+        )
     if unready:
         links = causes.written(unready, readiness)
-        return State(f"{name} is ready again on {node}, after it was not ready", links)
-    return State(f"{name} runs on {node}", [*placed, *links], is_settled=True)
+        return State(f"{name} is ready again on {node}, after it was not ready", links, claims=claims)
+    return State(f"{name} runs on {node}", [*placed, *links], is_settled=True, claims=claims)
 
 
 def _short_of_cpu(causes: Causes, pod: str, at: float) -> list[Link]:
@@ -212,27 +216,35 @@ def _node(causes: Causes, node: ObjectHistory, at: float) -> State:
     tainting = {key.removeprefix("node.kubernetes.io/"): changes.tainting(subject, revision, key) for key in keys}
     if readiness is not None and not readiness.change.aspects.get("ready"):
         links = causes.written(readiness, tainting.get("unreachable"), tainting.get("not-ready"))
+        state = State(f"{name} is NotReady", links, is_lacking=True, claims=[Claim(subject, "not ready", at)])
         if at == readiness.time:
-            return State(f"{name} is NotReady", links, is_lacking=True)
+            return state
         silent = _awaiting_kubelet(causes, name, "renew the node's Lease", subject, at)
         waits = [*links, *silent] if silent else []  # the fault that keeps it silent may not be the one that began it
-        return State(f"{name} is NotReady", links, waits, causes.holding(subject, at), is_lacking=True)
+        return replace(state, waits=waits, consequences=causes.holding(subject, at))
+    ready = [Claim(subject, "ready", at)]
     if silent := _awaiting_kubelet(causes, name, "renew the node's Lease", subject, at):
         manager = awaiting_verdict(causes, name, subject, at)
-        return State(f"{name} still counts as Ready, but is silent", waits=[*silent, *manager])
+        return State(f"{name} still counts as Ready, but is silent", waits=[*silent, *manager], claims=ready)
     if "unschedulable" in tainting:
-        return State(f"{name} takes no new pods", causes.written(tainting["unschedulable"]))
+        links = causes.closing(subject, CORDON, tainting["unschedulable"], at)
+        return State(f"{name} takes no new pods", links, lasts_at=at, claims=[Claim(subject, "cordoned", at)])
     if tainting:
-        return State(f"{name} has the taint {listed(list(tainting))}", causes.written(*tainting.values()))
+        writes = zip(dict.fromkeys(keys), tainting.values(), strict=True)
+        links = [link for key, write in writes for link in causes.closing(subject, key, write, at)]
+        tainted = [Claim(subject, "tainted", at, key) for key in keys]
+        return State(f"{name} has the taint {listed(list(tainting))}", links, lasts_at=at, claims=tainted)
     shortage = causes.indexes.decisions.last(subject, at, *_PAST_SHORTAGES)
     if shortage and (readiness is None or readiness.time < shortage.time):
-        return State(f"{name} is Ready, but {_PAST_SHORTAGES[shortage.decision.rule]}", [causes.decided(shortage)])
+        return State(
+            f"{name} is Ready, but {_PAST_SHORTAGES[shortage.decision.rule]}", [causes.decided(shortage)], claims=ready
+        )
     lapses = (
         write for write in changes.back_from(subject, revision, ("ready",)) if write.change.aspects["ready"] is False
     )
     if lapse := next(lapses, None):
-        return State(f"{name} is Ready again, after it was NotReady", causes.written(lapse, readiness))
-    return State(f"{name} is Ready", causes.written(readiness))
+        return State(f"{name} is Ready again, after it was NotReady", causes.written(lapse, readiness), claims=ready)
+    return State(f"{name} is Ready", causes.written(readiness), claims=ready)
 
 
 # ── workloads and Services ───────────────────────────────────────────────────────────────────────────────────
@@ -365,7 +377,7 @@ def _lost_endpoints(causes: Causes, service: str, at: float) -> list[Link]:
         if found := causes.indexes.obstacles.of_machine(node, at):
             text = f"still lists {name_of(pod.subject)} on {node} as an endpoint of {title(service)}"
             step = Step(at, host, text, "stale-endpoint", service, waits=True)
-            stale.append(derived(step, causes.obstructed(found)))
+            stale.append(derived(step, causes.obstructed(found), claims=[Claim(pod.subject, "ready", at)]))
         slow += _short_of_cpu(causes, pod.subject, at)
     slow.sort(key=lambda link: -link.step.facts["seconds"])
     return [*stale, *slow][:MAX_ALIKE]

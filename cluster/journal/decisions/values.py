@@ -14,9 +14,11 @@ CHANGE = "change"
 """An apiserver notes this event for each write that changes an aspect of an object. Its fields are those of
 `Change`."""
 
-Aspect = Literal["created", "spec", "labels", "taints", "bound", "ready", "pressure", "ended", "deleting", "removed"]
+Aspect = Literal[
+    "created", "spec", "labels", "owner", "taints", "bound", "ready", "pressure", "ended", "deleting", "removed"
+]
 """What can change in an object. "ready" is a pod's or a node's condition Ready, or the ready endpoints of a slice.
-"ended" is a pod's final phase, and "deleting" the beginning of a grace period."""
+"ended" is a pod's final phase, and "deleting" the beginning of a grace period. "owner" is the uid of its controller."""
 WriterKind = Literal["component", "user", "foreign", "unknown"]
 """A foreign program records no reasons. The writer is unknown if its apiserver died before the store had answered."""
 

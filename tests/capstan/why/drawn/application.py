@@ -60,11 +60,12 @@ def value_at(obj: Any, path: Path) -> Any:
 
 
 class Application:
-    """Has 3 to 6 workloads in one namespace, and their companions. `manifests` holds what the user has written.
+    """Has a Deployment and up to `most` further workloads in one namespace, and their companions.
 
-    A companion has the name of its workload, which is also the label `app` of the pods."""
+    `manifests` holds what the user has written. A companion has the name of its workload,
+    which is also the label `app` of the pods."""
 
-    def __init__(self, cluster: capstan.Cluster, random: Random, workers: list[str]) -> None:
+    def __init__(self, cluster: capstan.Cluster, random: Random, workers: list[str], most: int = 5) -> None:
         self.cluster, self.random, self.workers = cluster, random, workers
         self.namespace = random.choice(["default", "default", "shop"])
         self.ssd_workers = sorted(random.sample(workers, 2))
@@ -73,7 +74,7 @@ class Application:
         self._unused = [self.ref(kind, name) for kind, names in WORKLOADS.items() for name in names]
         self._draw_limits()
         self.draw_workload("Deployment")
-        for _ in range(random.randint(2, 5)):
+        for _ in range(random.randint(min(2, most), most)):
             self.draw_workload()
 
     def install(self) -> None:

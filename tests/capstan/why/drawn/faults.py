@@ -141,13 +141,14 @@ def draw(app: Application) -> Input | None:
     return draw_of(app, action)
 
 
-def draw_of(app: Application, action: str) -> Input | None:
+def draw_of(app: Application, action: str, lasting: float | None = None) -> Input | None:
     fields = FAULTS[action](app)
     if fields is None:
         return None
     if not ACTIONS[action].reversible:
         return strike(app, action, fields, **({"within": "10s"} if ACTIONS[action].gives_up else {}))
-    lasting = round(app.random.uniform(5, 80), 1) if app.random.random() < 0.35 else 0
+    if lasting is None:
+        lasting = round(app.random.uniform(5, 80), 1) if app.random.random() < 0.35 else 0
 
     def carry_out() -> Input | None:
         fault = app.cluster.fault(action, lasting=lasting, **fields)

@@ -10,7 +10,9 @@ from capstan.why.gathering.why import evidence_in_context
 from capstan.why.replay import words
 from capstan.why.replay.oracle import Oracle
 from capstan.why.replay.verifier import Verifier
+from tests.capstan.why.drawn import present
 from tests.capstan.why.drawn.sequence import Played, play
+from tests.capstan.why.drawn.stories import play_story
 
 
 @dataclass
@@ -18,7 +20,10 @@ class Judged:
     """`counts` has "answers", and of those that are "telling" the "false", "incomplete" and "undecided" ones.
 
     An answer is telling if it has a root or a difference, or should have one. "swaps" counts the harmless inputs that
-    were put in the place of an answer's roots, and "rejected" those that the replays have withdrawn."""
+    were put in the place of an answer's roots, and "rejected" those that the replays have withdrawn.
+
+    "claims" counts the statements about the present that the simulator could judge, and "outdated" the answers with a
+    false one, or with a root that a later cause has replaced."""
 
     counts: Counter[str] = field(default_factory=Counter)
     findings: list[tuple[str, str]] = field(default_factory=list)
@@ -29,14 +34,18 @@ class Judged:
         self.findings.append((verdict, "\n    ".join([f"{answer.subject} at {at:.3f}: {answer.headline}", *remarks])))
 
 
-def judge(seed: int) -> Judged:
-    with play(seed) as played:
+def judge(seed: int, story: str = "", *, replays: bool = True) -> Judged:
+    """`story` is the action of one of `stories`. Without it, the whole sequence is drawn."""
+    with play_story(story, seed) if story else play(seed) as played:
         context = played.cluster._async._running.live
         evidence, recording = evidence_in_context(context), recording_in_context(context)
         explainer, judged = Explainer(evidence), Judged(log=played.log)
         asked = [(moment, subject) for moment in played.moments for subject in moment.subjects]
         answers = [(moment, subject, explainer.explain(subject, moment.time)) for moment, subject in asked]
         judged.counts["answers"] = len(answers)
+        _judge_present(judged, [(moment, answer) for moment, _, answer in answers])
+        if not replays:
+            return judged
         telling = [
             (moment, moment.troubled.get(subject, ""), answer)
             for moment, subject, answer in answers
@@ -64,6 +73,13 @@ def judge(seed: int) -> Judged:
                 else:
                     judged.note("not rejected", moment.time, answer, [replay.text])
     return judged
+
+
+def _judge_present(judged, answers):
+    truths = (present.truth_of(claim, moment) for moment, answer in answers for claim in answer.claims)
+    judged.counts["claims"] = sum(truth is not None for truth in truths)
+    for each in present.outdated(answers):
+        judged.note("outdated", each.time, each.answer, each.remarks)
 
 
 def _judge_answer(judged, at, answer, trouble, verifier, inputs, began):

@@ -1,6 +1,6 @@
 """Plays one seed: it draws a cluster and an application, and then inputs and moments in a drawn order."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from random import Random
@@ -44,7 +44,7 @@ def play(seed: int) -> Iterator[Played]:
         app = Application(cluster, random, [f"worker-{number}" for number in range(options["workers"])])
         app.install()
         wait_until_healthy(app)
-        player = _Player(app)
+        player = Player(app)
         for time, turn in _draw_turns(random, cluster.time()):
             player.take(time, turn)
         yield player.played
@@ -87,10 +87,11 @@ def _draw_turns(random: Random, start: float) -> list[tuple[float, Turn]]:
     return [(start + scale * sum(gaps[: index + 1]), turn) for index, turn in enumerate(turns)]
 
 
-class _Player:
+class Player:
     def __init__(self, app: Application) -> None:
         self._app, self._cluster, self._random = app, app.cluster, app.random
         self._endings: list[Input] = []
+        self._seen: set[str] = set()
         self.played = Played(app.cluster, app.cluster.time())
 
     def take(self, time: float, turn: Turn) -> None:
@@ -102,16 +103,22 @@ class _Player:
         else:
             self._cluster.sleep(max(wait, 0.1))
             if turn == "input":
-                self._do_input()
+                self._endings += filter(None, [self.carry_out(self._draw_input())])
             else:
-                self._do_harmless()
+                self.do_harmless(self._random.choice(HARMLESS))
 
     def _note_moment(self) -> None:
         earlier = truth.look(self._cluster, self._app.namespace)
         self._cluster.sleep(LASTING)
         now = truth.look(self._cluster, self._app.namespace)
         troubled = {subject: reason for subject, reason in now.troubled.items() if subject in earlier.troubled}
-        self.played.moments.append(replace(now, troubled=troubled))
+        ended = frozenset(self._seen - self._in_force())
+        self.played.moments.append(replace(now.settled_since(earlier), troubled=troubled, ended=ended))
+
+    def _in_force(self) -> set[str]:
+        ids = {fault.id for fault in self._cluster.faults()}
+        self._seen |= ids
+        return ids
 
     def _draw_input(self) -> Input:
         if self._endings and self._random.random() < 0.3:
@@ -121,20 +128,21 @@ class _Player:
             if drawn := draw(self._app):
                 return drawn
 
-    def _do_input(self) -> None:
-        time, drawn = self._cluster.time(), self._draw_input()
+    def carry_out(self, drawn: Input) -> Input | None:
+        """Returns the input that would end or correct it."""
+        time = self._cluster.time()
         try:
             ending = drawn.carry_out()
         except REFUSALS as error:
             self.played.log.append((time, f"refused: {drawn.text}: {error}"))
-            return
+            return None
         self.played.log.append((time, drawn.text))
-        if ending:
-            self._endings.append(ending)
+        self._in_force()
+        return ending
 
-    def _do_harmless(self) -> None:
+    def do_harmless(self, first: Callable[[Application], Harmless]) -> None:
         # The second needs no API, so every sequence has a harmless input.
-        for carry_out in (self._random.choice(HARMLESS), fault_on_an_unused_link):
+        for carry_out in (first, fault_on_an_unused_link):
             time = self._cluster.time()
             try:
                 done = carry_out(self._app)

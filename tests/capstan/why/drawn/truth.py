@@ -4,13 +4,15 @@ It sends no message and lets no time pass, so it changes no run and needs no quo
 may still be in trouble: an isolated kubelet, for example, counts only once its node is NotReady."""
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import capstan
 from capstan.scenario.targets.target import LEASES
 from capstan.why.gathering.objects_on_disk import objects_on_disk, space_on_disk
 from cluster.api.meta import Object
+from cluster.bus.wire import unpack
 from cluster.sim.read_only_disk import ReadOnlySimDisk
+from cluster.world.host import VOLATILE
 from tests.capstan.why.drawn.application import COMPANIONS, WORKLOADS
 from tests.capstan.why.drawn.harmless import UNUSED
 from tests.capstan.why.planted.application import Ref, condition, is_ready
@@ -20,16 +22,32 @@ _NOT_OF_THE_APPLICATION = ("default", "kubernetes", "kube-root-ca.crt", UNUSED)
 
 @dataclass(frozen=True)
 class Moment:
-    """All subjects at a `time` of the cluster's clock. `troubled` has a reason for each that is certainly not well."""
+    """All subjects at a `time` of the cluster's clock. `troubled` has a reason for each that is certainly not well.
+
+    `conditions` says for hosts, machines, nodes and pods whether each condition of a `Claim` holds, and leaves out
+    those that are not known. `taints` has each node's keys, and `ended` the IDs that `faults` lists no longer."""
 
     time: float
     subjects: tuple[str, ...]
     troubled: Mapping[str, str]
+    conditions: Mapping[str, Mapping[str, bool]]
+    taints: Mapping[str, frozenset[str]]
+    ended: frozenset[str] = frozenset()
+
+    def settled_since(self, earlier: Moment) -> Moment:
+        """Leaves out the conditions that have only just changed, which no component need have noticed."""
+        conditions = {
+            subject: dict(own.items() & earlier.conditions.get(subject, {}).items())
+            for subject, own in self.conditions.items()
+        }
+        return replace(self, conditions=conditions)
 
 
 def look(cluster: capstan.Cluster, namespace: str) -> Moment:
-    reasons = dict(_Truth(cluster, namespace).reasons())
-    return Moment(cluster.time(), tuple(reasons), {subject: reason for subject, reason in reasons.items() if reason})
+    truth = _Truth(cluster, namespace)
+    reasons = dict(truth.reasons())
+    troubled = {subject: reason for subject, reason in reasons.items() if reason}
+    return Moment(cluster.time(), tuple(reasons), troubled, dict(truth.conditions()), truth.taints())
 
 
 def _name(obj: Object) -> str:
@@ -38,6 +56,15 @@ def _name(obj: Object) -> str:
 
 def _is_true(obj: Object, name: str) -> bool:
     return condition(obj, name).get("status") == "True"
+
+
+def _activity(is_down: bool, is_paused: bool) -> dict[str, bool]:
+    runs = not is_down and not is_paused
+    return {"down": is_down, "paused": is_paused, "running": runs, "not running": not runs}
+
+
+def _readiness(obj: Object) -> dict[str, bool]:
+    return {"ready": is_ready(obj), "not ready": not is_ready(obj)}
 
 
 class _Truth:
@@ -49,7 +76,8 @@ class _Truth:
         self._roles = world.notes("role")
         self._hosts = {name: world.network.hosts[name] for name in world.hosts()}
         self._off = world.machines_off()
-        space = space_on_disk(context.spec, self._roles, lambda host: ReadOnlySimDisk(world.disk_state(host)))
+        self._disk_of = lambda host: ReadOnlySimDisk(world.disk_state(host))
+        space = space_on_disk(context.spec, self._roles, self._disk_of)
         read = objects_on_disk(context.spec, space, 0.0)(world.time(), None) or (lambda kind: [])
         self._leases = {_name(lease): lease for lease in read("Lease")}
         self._objects = {"Node": {_name(node): node for node in read("Node")}}
@@ -71,6 +99,48 @@ class _Truth:
         yield "leader:store", self._store_leader()
         for component in ("scheduler", "controller-manager"):
             yield f"leader:{component}", self._elected_leader(component)
+
+    # ── conditions ───────────────────────────────────────────────────────────────────────────────────────────
+
+    def conditions(self) -> Iterator[tuple[str, dict[str, bool]]]:
+        for name, host in self._hosts.items():
+            is_down = host.boot is None
+            yield name, _activity(is_down, not is_down and host.boot.parked is not None) | self._leading(name)
+            yield host.machine.name, {"off": host.machine.name in self._off}
+        for name, node in self._objects["Node"].items():
+            closed = {"cordoned": bool(node["spec"].get("unschedulable")), "tainted": bool(node["spec"].get("taints"))}
+            yield f"Node/{name}", _readiness(node) | closed
+        for name, pod in self._objects["Pod"].items():
+            yield f"Pod/{pod['metadata']['namespace']}/{name}", _readiness(pod) | self._containers(pod)
+
+    def taints(self) -> dict[str, frozenset[str]]:
+        nodes = self._objects["Node"].items()
+        return {
+            f"Node/{name}": frozenset(each["key"] for each in node["spec"].get("taints", [])) for name, node in nodes
+        }
+
+    def _leading(self, host: str) -> dict[str, bool]:
+        lease = self._leases.get(LEASES.get(host.rpartition("-")[0], ""))
+        if lease is not None and self._runs(host):
+            return {"leading": lease["spec"].get("holderIdentity", "").partition("_")[0] == host}
+        roles = [data["role"] for _, _, name, _, _, data in self._roles if name == host]
+        return {"leading": self._runs(host) and roles[-1:] == ["leader"]}
+
+    def _containers(self, pod: Object) -> dict[str, bool]:
+        """Reads the runtime's records of the main container. Only a kubelet that runs keeps them up to date."""
+        node = pod["spec"].get("nodeName", "")
+        if node in self._off:
+            return _activity(True, False)
+        kubelet = node.replace("worker", "kubelet")
+        if not self._runs(kubelet):
+            return {}
+        disk, prefix = self._disk_of(kubelet), f"{pod['metadata']['uid']}/main/"
+        names = [name for name in disk.names(VOLATILE + prefix) if not disk.names(name.replace(VOLATILE, "exits/"))]
+        records = [unpack(disk.read(name)) for name in names]
+        live = [faults for _, _, _, _, _, termed, killed, faults, *_ in records if termed is None and killed is None]
+        if not live and any(record[5] is not None for record in records):
+            return {}  # it may outlast the SIGTERM
+        return _activity(not live, any(faults["paused"] for faults in live))
 
     # ── hosts and leaders ────────────────────────────────────────────────────────────────────────────────────
 
