@@ -350,6 +350,8 @@ class Needs:
     """During a partition it can fail only by a read of a key that another side has written."""
     quiet: bool = False
     """The check cannot judge what changes in the last seconds of a run, so the run waits for it (`quiet_time.py`)."""
+    remembers: bool = False
+    """No recovery undoes a violation, so the run does not wait for one."""
     daemonsets: Literal["", "always", "if alone"] = ""
     """A fault must have touched a node of a DaemonSet: in any run, or if no other controller has pods of the user."""
     after: Succession | None = None

@@ -27,6 +27,7 @@ _MEANINGS: Mapping[str, Mapping[str, str]] = {
         "mostVersions": "most writes that a read has missed",
         **dict.fromkeys(_PERCENTILES, "seconds by which reads were stale"),
     },
+    "daemonset-coverage": {"longest": "longest time that a live node lacked its pod, in seconds"},
     "latency": dict.fromkeys((*_PERCENTILES, "max"), "seconds until the answer"),
     message_counts.NAME: message_counts.MEANINGS,
     election_counts.NAME: election_counts.MEANINGS,
@@ -42,7 +43,7 @@ _MEANINGS: Mapping[str, Mapping[str, str]] = {
 }
 _USUAL_UNITS = {
     "availability": "share",
-    **dict.fromkeys(("latency", "staleness", "failover", "cluster-failover"), "seconds"),
+    **dict.fromkeys(("latency", "staleness", "failover", "cluster-failover", "daemonset-coverage"), "seconds"),
 }
 """The unit of most figures of a check. The figures of any other check are counts."""
 _UNITS = {
@@ -90,10 +91,10 @@ def _unit(finding: Finding, name: str, figure: str) -> str:
 
 
 def _counts(finding: Finding, verdict: Verdict) -> bool:
-    """A figure without its grounds would mislead: if the fault has missed, every request is answered."""
+    """A figure with a gap would mislead: if the fault has missed, every request is answered."""
     if check_named(finding.check).of_experiment or finding.missing:
         return False
-    # A check without a limit is unknown before its grounds are looked at, so only the verdict names those.
+    # A check without a limit is unknown before its gaps are looked for, so only the verdict names those.
     return finding.outcome != "unknown" or verdict.missing not in ("start", "end", "fault")
 
 

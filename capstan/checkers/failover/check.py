@@ -92,11 +92,20 @@ class _FailoverReport:
     hosts: list[str] = field(default_factory=list)
     undecided: list[str] = field(default_factory=list)
     lacking: set[str] = field(default_factory=set)
+    open_until: list[float] = field(default_factory=list)
 
     def add(self, sentence: str, late: bool) -> None:
         self.sentences.append(sentence)
         if late:
             self.late.append(sentence)
+
+    def wait_for(self, due: float) -> None:
+        """Leaves the step of the last sentence undecided. It is `due` at a time that may not be known."""
+        if due < math.inf:
+            self.open_until.append(due)
+            self.undecided.append(self.sentences[-1])
+        else:
+            self.undecided.append(f"{self.sentences[-1]}; state a limit with `within`, and a `settle` of that length")
 
     def record_max(self, name: str, seconds: float | None, predicted: tuple[float, float] | None = None) -> None:
         if seconds is None:
@@ -133,7 +142,9 @@ def _check_failover(run: Run, options: Options) -> Finding:
     finding = replace(finding, predictions=report.predictions)
     if report.late:
         return replace(finding, outcome="violated", summary=report.late[0], hosts=report.hosts)
-    return replace(finding, outcome="unknown", summary=report.undecided[0]) if report.undecided else finding
+    if report.undecided:
+        return replace(finding, outcome="unknown", summary=report.undecided[0], open_until=report.open_until)
+    return finding
 
 
 # ── leaders ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -149,6 +160,7 @@ def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) 
         if after is None:
             bound = leader_timeout(run, role, since) if within is None else within
             _report_no_election(head, report, is_late=_watched_after(run, since) > bound)
+            report.open_until.append(since + bound)
             continue
         took = after[0] - since
         report.hosts.append(after[1])
@@ -173,7 +185,7 @@ def _report_no_election(head: str, report: _FailoverReport, *, is_late: bool) ->
     if is_late:
         report.add(f"{head}; no new leader was elected", True)
     else:
-        report.add(f"{head}; the run ended before a successor was due, so give it a longer `duration`", False)
+        report.add(f"{head}; the run ended before a successor was due", False)
         report.undecided.append(report.sentences[-1])
     report.record_max("seconds", None)
     report.record_max("firstWrite", None)
@@ -410,7 +422,7 @@ def _check_steps(
         is_late = step.name not in ("endpoint removed", "tainted") and watched > latest
         report.add(f"{head} was not seen in the {watched:.1f} s after {origin}{expected}", is_late)
         if step is steps[-1] and not is_late:
-            report.undecided.append(f"{report.sentences[-1]}; let the run last longer, or state a limit with `within`")
+            report.wait_for(case.origin + latest)
 
 
 def _record_node_outage(
@@ -481,7 +493,7 @@ def _check_pod_steps(
         is_late = bound is not None and watched > bound
         report.add(f"{head} was not seen in the {watched:.1f} s after the fault{expected}", is_late)
         if is_last and not is_late:
-            report.undecided.append(f"{report.sentences[-1]}, so the outage is not known")
+            report.wait_for(math.inf if bound is None else fault.since + bound)
     if outage.is_unreported and "running" not in outage.steps:
         report.undecided.append(f"{report.sentences[-1]}, but its kubelet could not report when it was ready again")
         report.lacking |= {"running", "outage"}

@@ -187,6 +187,6 @@ CHECKS: Mapping[str, Check] = {
                 grows_with=timers.SETTLED,
             )
         },
-        needs=Needs(kinds=("Pod", "Node", "DaemonSet"), quiet=True, daemonsets="always"),
+        needs=Needs(kinds=("Pod", "Node", "DaemonSet"), quiet=True, remembers=True, daemonsets="always"),
     ),
 }

@@ -41,7 +41,7 @@ def open_until(run: Run, requests: Iterable[CheckRequest]) -> float:
         for part in _parts(run, check, options):
             finding = check.judge(part, options)
             latest = max([latest, *(time for time in finding.open_until if time <= limit)])
-            if finding.outcome == "violated" and request.expect == "ok" and run.strikes:
+            if finding.outcome == "violated" and request.expect == "ok" and run.strikes and not check.needs.remembers:
                 latest = max(latest, healed + _slower_recovery(run, check))
     return latest
 
