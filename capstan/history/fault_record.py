@@ -42,14 +42,13 @@ class Eviction:
 class ClientPlace:
     """Where a cut has put a client whose workload names no machine. `side` counts the fault's `groups` from 0.
 
-    The client had the links of `beside`, which is a store member or an apiserver of its own cluster, or "outside".
-    `reason` says what has chosen the side: "rest", most of the asked "pods", most "workers", or its "server". If it
-    was left to reach all sides, it has no `side`, and the reason is "own client", "serializable" or "too few"."""
+    The client had the links of `beside`, which is a store member, an apiserver or a pod on `machine`, or "outside".
+    It has no `side` if the cut divided nothing that it asks."""
 
     client: str
     side: int | None
     beside: str
-    reason: str
+    machine: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -104,7 +104,8 @@ async def _start(client: WorkloadClient, kept: KeptCommand, number: int) -> Comm
     socket = context.environment.folders.container_socket
     # By this mark, the fork server finds what the program leaves behind.
     marked = {MARK: f"{socket}/command-{context.environment.started_at}-{context.deadline}/{number}"}
-    request = on_machine(program, context.spec, client.site, marked | kept.env, workload.name or workload.type)
+    label = workload.name or workload.type
+    request = on_machine(program, context.spec, client.site, marked | kept.env, label, client.name)
     try:
         return await Command.start(socket, request)
     except CommandError as error:

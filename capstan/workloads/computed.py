@@ -52,7 +52,7 @@ class ComputedNetwork(SimulatedNetwork):
         client = _Client(self, owner, service, key, line)
         self._context.log.traffic.dials(owner.workload, owner.site, *address)
         self._running.setdefault(client.label, []).append(client)
-        self._path.watch(client, self._source(owner.site), address)
+        self._path.watch(client, self._source(owner.site, owner.name), address)
         try:
             await asyncio.Event().wait()
         except asyncio.CancelledError:

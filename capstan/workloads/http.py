@@ -42,7 +42,7 @@ async def get(workload_client: WorkloadClient, client: Any, service: str) -> Ope
     target, request = await services.find_target(workload_client, client, service), _request(workload_client)
     async with services.attempt(workload_client, target) as address:
         keeper = workload_client.name if request.keeps_alive else ""
-        answer = await target.network.exchange(workload_client.site, address, request, keeper)
+        answer = await target.network.exchange(workload_client.site, address, request, keeper, workload_client.name)
     if answer.guessed_by and _HAS_GUESSED not in workload_client.shared:
         workload_client.shared[_HAS_GUESSED] = True
         text = f"the built-in {answer.guessed_by} answered {request.page}, a path that the real image lacks"

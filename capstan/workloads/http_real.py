@@ -16,19 +16,16 @@ from capstan.workloads.http_request import (
     failure,
     while_connecting,
 )
-from cluster.config.address_plan import AddressPlan
-from cluster.proc.network.client import ask, connect
+from cluster.config.address_plan import AddressPlan, is_in_cluster
+from cluster.proc.network.client import ask, connect, connect_as_client, has_started
 
-_ANNOUNCED_OUTSIDE = "127.0.0.2"
-"""The address from which clients outside of the cluster announce connections. The data path recognises an announced
-connection by its source, so with 127.0.0.1 it could mistake any other program's for it."""
 _REPLY_BYTES = 65_536
 """A reply is read up to this size, because closing a socket with unread bytes resets the server's connection."""
 
 
 class RealNetwork:
-    """Sends requests over real connections. `data_path` is the socket at which connections to pods' own addresses are
-    announced. Services need none. In a federation, `members_at` is the same socket, and says which member has
+    """Sends requests over real connections. `data_path` is the socket at which connections are announced, if they
+    have to be. In a federation, `members_at` is the same socket, and says which member has
     answered."""
 
     def __init__(
@@ -41,16 +38,24 @@ class RealNetwork:
         self._kept: dict[str, tuple[Connection, tuple[str, int]]] = {}
         """The idle connection of each client that keeps one, with its own address."""
 
-    async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest, keeper: str = "") -> HttpAnswer:
+    async def exchange(
+        self, site: str, address: tuple[str, int], request: HttpRequest, keeper: str = "", client: str = ""
+    ) -> HttpAnswer:
         if kept := self._kept.pop(keeper, None):
             with suppress(Dismissed):
                 return await self._exchange_on(*kept, address, request, keeper)
         with while_connecting():
-            sock = await connect(*address, self._plan.client_ip(site), self._data_path)
+            sock = await self._connect(site, address, client)
         with as_failures():
-            client = sock.getsockname()
+            own = sock.getsockname()
             connection = await open_connection(sock, request, self._longest_line)
-        return await self._exchange_on(connection, client, address, request, keeper)
+        return await self._exchange_on(connection, own, address, request, keeper)
+
+    async def _connect(self, site: str, address: tuple[str, int], client: str) -> socket.socket:
+        source, path = self._plan.client_ip(site), self._data_path
+        if client and not site and path is not None and has_started(path) and is_in_cluster(address[0]):
+            return await connect_as_client(client, source or "127.0.0.1", address, path)
+        return await connect(*address, source, path)
 
     async def _exchange_on(
         self,
@@ -74,18 +79,18 @@ class RealNetwork:
         if kept := self._kept.pop(keeper, None):
             kept[0].close()
 
-    async def reach(self, site: str, address: tuple[str, int], request: TcpRequest) -> str:
+    async def reach(self, site: str, address: tuple[str, int], request: TcpRequest, client: str = "") -> str:
         """A Service's listener accepts a connection before the pod has. So the connection is announced to the data
         path, which lets `connect` fail or hang unless a server has accepted it."""
-        loop, source = asyncio.get_running_loop(), self._plan.client_ip(site) or _ANNOUNCED_OUTSIDE
+        loop = asyncio.get_running_loop()
         with while_connecting():
-            sock = await connect(*address, source, self._data_path)
+            sock = await self._connect(site, address, client)
         with as_failures(), sock:
-            client = sock.getsockname()
+            own = sock.getsockname()
             await loop.sock_sendall(sock, request.data)
             if request.needs_reply and not await loop.sock_recv(sock, _REPLY_BYTES):
                 raise failure(CLOSED)
-        return await self._member(client, address)
+        return await self._member(own, address)
 
     async def _member(self, client: tuple[str, int], address: tuple[str, int]) -> str:
         if self._members_at is None:

@@ -127,14 +127,18 @@ class HttpAnswer:
 class Network(Protocol):
     """Carries requests in one world."""
 
-    async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest, keeper: str = "") -> HttpAnswer:
+    async def exchange(
+        self, site: str, address: tuple[str, int], request: HttpRequest, keeper: str = "", client: str = ""
+    ) -> HttpAnswer:
         """Sends a request from the machine `site`. Raises a `failure` if no whole answer comes. The caller limits the
-        time. The connection is a new one, unless `keeper` names a client that has kept its last."""
+        time. The connection is a new one, unless `keeper` names a client that has kept its last.
+
+        Without a site, a cut knows the sender by the name `client`."""
 
     def hang_up(self, keeper: str) -> None:
         """Closes the connection that this client has kept, if it has one."""
 
-    async def reach(self, site: str, address: tuple[str, int], request: TcpRequest) -> str:
+    async def reach(self, site: str, address: tuple[str, int], request: TcpRequest, client: str = "") -> str:
         """Does the same for a request of `tcp`, and returns the member of a federation whose pod has answered."""
 
     async def probe(self, site: str, address: tuple[str, int]) -> None:

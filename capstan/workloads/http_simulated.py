@@ -40,13 +40,18 @@ class DataPath(Protocol):
     cpus: Mapping[str, MachineCpu]
 
     async def exchange(
-        self, source: tuple[str, str], to: tuple[str, int], sizes: tuple[int, int], listens: Listens, keeper: str = ""
+        self,
+        source: tuple[str, str, str],
+        to: tuple[str, int],
+        sizes: tuple[int, int],
+        listens: Listens,
+        keeper: str = "",
     ) -> tuple[str, str, int, str]: ...
 
     def hang_up(self, keeper: str) -> None: ...
 
     async def reach(
-        self, source: tuple[str, str], to: tuple[str, int], sizes: tuple[int, int] | None, listens: Listens
+        self, source: tuple[str, str, str], to: tuple[str, int], sizes: tuple[int, int] | None, listens: Listens
     ) -> tuple[str, str, int, str]: ...
 
     def delay_starts(self, seconds: Callable[[str, str], float]) -> None: ...
@@ -87,9 +92,11 @@ class SimulatedNetwork:
         self._unseen: dict[str, tuple[str, str, int, HttpRequest | None]] = {}
         """Answers that were assumed because the observer had not seen their pod yet, by the id of their guess."""
 
-    async def exchange(self, site: str, address: tuple[str, int], request: HttpRequest, keeper: str = "") -> HttpAnswer:
+    async def exchange(
+        self, site: str, address: tuple[str, int], request: HttpRequest, keeper: str = "", client: str = ""
+    ) -> HttpAnswer:
         self._confirm_answers()
-        source, sizes = self._source(site), (len(request.encode(address[0])), ANSWER_BYTES)
+        source, sizes = self._source(site, client), (len(request.encode(address[0])), ANSWER_BYTES)
         with as_failures():
             uid, name, port, member = await self._path.exchange(source, address, sizes, self.listens, keeper)
         return replace(self.answer(uid, name, port, request), member=member)
@@ -97,11 +104,11 @@ class SimulatedNetwork:
     def hang_up(self, keeper: str) -> None:
         self._path.hang_up(keeper)
 
-    async def reach(self, site: str, address: tuple[str, int], request: TcpRequest) -> str:
+    async def reach(self, site: str, address: tuple[str, int], request: TcpRequest, client: str = "") -> str:
         self._confirm_answers()
         sizes = (len(request.data), ANSWER_BYTES) if request.needs_reply else None
         with as_failures():
-            uid, name, port, member = await self._path.reach(self._source(site), address, sizes, self.listens)
+            uid, name, port, member = await self._path.reach(self._source(site, client), address, sizes, self.listens)
         self.reply(uid, name, port, request)
         return member
 
@@ -145,9 +152,9 @@ class SimulatedNetwork:
     async def probe(self, site: str, address: tuple[str, int]) -> None:
         await self._path.exchange(self._source(site), address, (0, 0), lambda *_: True)
 
-    def _source(self, site: str) -> tuple[str, str]:
+    def _source(self, site: str, client: str = "") -> tuple[str, str, str]:
         ip = self._context.spec.addresses.client_ip(site) or "127.0.0.1"
-        return ip, in_world(self._context.cluster, site) if site else ""
+        return ip, in_world(self._context.cluster, site) if site else "", client
 
     def _assume_answer(self, uid: str, name: str, port: int, request: HttpRequest | None) -> None:
         """Notes an answer for a pod that the observer has not seen, as behind a stale apiserver. It counts as a guess

@@ -18,7 +18,7 @@ async def run_client(client: WorkloadClient) -> None:
 async def _connect(client: WorkloadClient, api: Any, service: str) -> OperationResult:
     target, request = await services.find_target(client, api, service), TcpRequest.of(client.workload.options)
     async with services.attempt(client, target) as address:
-        member = await target.network.reach(client.site, address, request)
+        member = await target.network.reach(client.site, address, request, client.name)
     return OperationResult("replied" if request.needs_reply else "connected", answered_by=member)
 
 

@@ -58,6 +58,8 @@ class Rule:
     """Which of "src" and "dst" stand for all others, and so include connections from OUTSIDE. An end that
     includes them although it is only one side among others is "with-src" or "with-dst". With "beside-src" or
     "beside-dst", the rule does not act on them, but they use the proxies of that end."""
+    beside: tuple[tuple[str, str, str], ...] = field(default=(), kw_only=True)
+    """Clients from OUTSIDE that it treats as it does a pod, each with that pod and the pod's machine."""
 
     TYPE: ClassVar[str] = ""
     LINK_EFFECT: ClassVar[str] = ""
@@ -74,6 +76,10 @@ class Rule:
     def matches_traffic(self, link: Link) -> bool:
         """The same for TCP and UDP on the data path."""
         return self.with_outside().matches_link(link)
+
+    def neighbour_of(self, client: str) -> tuple[str, str] | None:
+        """Returns the pod beside which it has put this client, and the pod's machine."""
+        return next(((pod, machine) for name, pod, machine in self.beside if name == client), None)
 
     def with_outside(self) -> Rule:
         """Returns the rule with OUTSIDE among the names of each end that includes it."""
@@ -502,7 +508,8 @@ RULES: Mapping[str, type[Rule]] = {
 
 def to_data(rule: Rule) -> dict[str, Any]:
     """A rule as plain data: {"type": "delay", "src": [...], ...}."""
-    return {"type": rule.TYPE, **{key: value for key, value in asdict(rule).items() if value or key != "outside"}}
+    stated = {key: value for key, value in asdict(rule).items() if value or key not in ("outside", "beside")}
+    return {"type": rule.TYPE, **stated}
 
 
 def from_data(data: Mapping[str, Any]) -> Rule:
@@ -518,6 +525,8 @@ def from_data(data: Mapping[str, Any]) -> Rule:
     for key in ("src", "dst", "kinds", "outside", "verbs", "users", "spares"):
         if key in known:
             rest[key] = tuple(rest.get(key) or ())
+    if "beside" in rest:
+        rest["beside"] = tuple(map(tuple, rest["beside"]))
     if "time" in rest:
         rest["time"] = distributions.from_data(rest["time"])
     return RULES[kind](**rest)

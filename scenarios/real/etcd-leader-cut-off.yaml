@@ -14,9 +14,10 @@ cluster:
   profile: kubernetes
   objects: [etcd.yaml]
 workloads:
-# Each workload has one client for each member. All clients reach their members throughout.
+# Each workload has one client for each member. They run on a machine that the cut leaves out, and so reach all members.
 - type: register
   name: writers
+  at: worker-0
   rate: 10
   keys: 1
   timeout: 5s
@@ -27,6 +28,7 @@ workloads:
     env: {ETCD_ENDPOINTS: "etcd-0.etcd:2379,etcd-1.etcd:2379,etcd-2.etcd:2379"}
 - type: register
   name: readers
+  at: worker-0
   rate: 10
   keys: 1
   timeout: 5s

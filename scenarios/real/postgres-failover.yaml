@@ -12,6 +12,7 @@ cluster: {masters: 1, workers: 1, profile: kubernetes, objects: [postgres-primar
 workload:
   type: append
   clients: 1
+  at: worker-0                                # the cut leaves this machine out, so the client reaches both pods
   rate: 20
   keys: 4
   timeout: 10s

@@ -23,6 +23,7 @@ cluster:
 workload:
   type: append
   clients: 2
+  at: worker-0                        # the cut leaves this machine out, so the clients reach both sides
   rate: 5
   timeout: 10s
   options: {length: 1, appends: 100%}

@@ -21,17 +21,8 @@ from cluster.base.wording import capitalized, counted
 from cluster.config.cluster_names import split
 from cluster.faults.rules import POD
 
-_OF_PODS = "Clients without `at` join the side of `rest`, or else the one with most {}."
-_RULES = {
-    "rest": _OF_PODS.format("workers"),
-    "workers": _OF_PODS.format("workers"),
-    "pods": _OF_PODS.format("of the pods that they ask"),
-    "server": "Clients without `at` are each beside the server that they ask first.",
-    "own client": "If a `client` of your own has no `at`, clients reach all sides, so that it sees the data of each.",
-    "serializable": "Clients with serializable reads and no `at` reach all sides, to read on one and write on another.",
-    "too few": "Clients without `at` reach all sides if none of their workload would be with the majority.",
-}
-"""The keys are the values that the `reason` of a `ClientPlace` can have."""
+_DEALT = "Clients without `at` are dealt out over the sides that have what they ask."
+_ISOLATED = "An isolation cuts its targets off from the clients of pods without `at`."
 _CONTROL_PLANE = "Only the control plane was cut, so no request had to cross the cut."
 _MOST_CUTS = 8
 
@@ -48,8 +39,9 @@ def places_of(run: Run, *, only_control_plane: bool) -> Places | None:
         clients = list({(o.client, o.site): o for o in during}.values())
         if not clients:
             continue
-        places = filter(None, (cut.place_of(client.client) for client in clients))
-        rules.update(dict.fromkeys(_RULES[place.reason] for place in places))
+        for client in clients:
+            if cut.place_of(client.client):
+                rules[_ISOLATED if cut.action == "isolate" and asks_pods(run, client) else _DEALT] = None
         sentence = _where(run, cut, clients)
         where.append(f"During `{cut.name}`, {sentence}." if cuts[1:] else f"{capitalized(sentence)}.")
         remarks.update(dict.fromkeys(_bridges(run, cut)))

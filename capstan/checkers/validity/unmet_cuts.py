@@ -22,7 +22,7 @@ from typing import Literal, NamedTuple
 from capstan.checkers.application import Application
 from capstan.checkers.clients.final_readers import some_names
 from capstan.checkers.clients.requests import workload_of
-from capstan.checkers.fault_windows import cuts_of, fault_end, hitting, is_on_side, overlaps
+from capstan.checkers.fault_windows import cuts_of, fault_end, hitting, is_on_side, overlaps, side_index
 from capstan.checkers.inventory import SeenPod
 from capstan.checkers.validity.chances import span_of
 from capstan.checkers.validity.fairness import HEALED_AT_ONCE
@@ -146,10 +146,10 @@ class Cuts:
         return [o for o in sent if asks_pods(self._run, o)]
 
     def _clients(self, cut: InjectedFault) -> list[Operation]:
-        """Returns one operation during the cut for each workload and site."""
+        """Returns one operation during the cut for each workload, site and side."""
         window = [(cut.since, fault_end(cut, self._run))]
         during = (o for o in self._operations if overlaps(span_of(o), window))
-        return list({(workload_of(o), o.site): o for o in during}.values())
+        return list({(workload_of(o), o.site or side_index(self._run, cut, o)): o for o in during}.values())
 
     def _meeting(self, cut: InjectedFault, clients: Sequence[Operation]) -> Meeting:
         end = fault_end(cut, self._run)
@@ -160,20 +160,24 @@ class Cuts:
         if cut.was("by kind of message") and not _stops_tcp(cut):
             return "control plane"
         pods = [pod for pod in self._application.members if pod.since < end and pod.until > cut.since]
-        if any(_are_apart(cut, one, other) for one, other in self._ways(clients, pods)):
+        if any(_are_apart(cut, one, other) for one, other in self._ways(cut, clients, pods)):
             return "met"
         if not _divides_workers(cut, {pod.cluster for pod in self._application.members}):
             return "control plane"
         return "on one side" if any(side_of_client(self._run, cut, o) for o in clients) else "on no side"
 
-    def _ways(self, clients: Sequence[Operation], pods: Sequence[SeenPod]) -> Iterator[tuple[_End, _End]]:
+    def _ways(
+        self, cut: InjectedFault, clients: Sequence[Operation], pods: Sequence[SeenPod]
+    ) -> Iterator[tuple[_End, _End]]:
         """Yields both ends of each connection that a request of these clients may need."""
         ends = {pod.name: _End(POD + pod.name, pod.node) for pod in pods}
         for client in clients:
             machine = in_world(cluster_of_client(self._run, client.client), client.site) or OUTSIDE
+            place = cut.place_of(client.client)
+            start = _End(place.beside, place.machine) if place and place.machine else _End(machine, machine)
             for pod in self._dialled.get(("", workload_of(client))) or ends:
                 if pod in ends:
-                    yield _End(machine, machine), ends[pod]
+                    yield start, ends[pod]
         for name, source in ends.items():
             # If not all connections were seen, any pod may have had one to any other.
             for pod in ends if self._application.unseen else self._dialled.get((name, ""), ()):

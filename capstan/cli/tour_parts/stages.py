@@ -145,7 +145,7 @@ async def simulated_stage(tour: TourReport, world: SimWorld, store: str = "raft"
             return any(each["containerPort"] == wanted for c in containers for each in c.get("ports") or ())
 
         async with asyncio.timeout(_REQUEST_TIMEOUT):
-            uid, *_ = await path.exchange(("127.0.0.1", ""), (ip, port), (0, 0), listens)
+            uid, *_ = await path.exchange(("127.0.0.1", "", ""), (ip, port), (0, 0), listens)
         return name_of(by_uid[uid])
 
     return Stage(running, host.clock.now, ask)

@@ -61,6 +61,12 @@ class ContactRecorder:
         self.traced = True
 
 
+async def contacts_so_far(folders: ClusterPaths | None, workload: str) -> list[Contact]:
+    """Returns the ways that the programs of a workload have taken until now. Their times mean nothing."""
+    book = await _ask(folders, "contacts")
+    return [each for each in contacts_in(book, (), 0.0) if each.workload == workload] if book else []
+
+
 async def _ask(folders: ClusterPaths | None, op: str) -> Book | None:
     """Returns the answer of the real data path, which is empty if it gave none, or None if the cluster has none."""
     if folders is None:

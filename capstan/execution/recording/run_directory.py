@@ -381,7 +381,7 @@ def _strike(data: dict[str, Any]) -> InjectedFault:
         rest["absences"] = tuple(Absence(**row) for row in data["absences"])
     rest["evictions"] = tuple(Eviction(**row | {"budgets": tuple(row["budgets"])}) for row in data.get("evictions", ()))
     rest["places"] = tuple(
-        ClientPlace(r["client"], r["side"], r["beside"], r["reason"]) for r in data.get("places", ())
+        ClientPlace(r["client"], r["side"], r["beside"], r.get("machine", "")) for r in data.get("places", ())
     )
     rest["passing_rules"] = tuple(data.get("passing_rules", ()))
     rest["objects"] = tuple(map(tuple, data.get("objects", ())))

@@ -60,12 +60,13 @@ class ErrorLog:
 
 
 def on_machine(
-    client: OwnClient, spec: ClusterSpec, machine: str, env: Mapping[str, str], workload: str = ""
+    client: OwnClient, spec: ClusterSpec, machine: str, env: Mapping[str, str], workload: str = "", name: str = ""
 ) -> ClientRequest:
     """Returns the fork server's request for a client on a machine of the cluster, or outside of it if that is ""."""
     ready = (sys.executable, "-P", "-m", f"{__package__}.clients.{client.use}_client")
     ip = spec.addresses.client_ip(machine) or "127.0.0.1"
-    origin = Origin(ip, machine, nameserver=spec.addresses.dns_ip if spec.dns else "", workload=workload)
+    nameserver = spec.addresses.dns_ip if spec.dns else ""
+    origin = Origin(ip, machine, nameserver=nameserver, workload=workload, client="" if machine else name)
     folder, names = client.folder or os.getcwd(), SEARCH_LIKE_A_POD if spec.dns else {}
     # The request holds text only, so bytes that are no UTF-8 are replaced.
     ours = {name.decode(errors="replace"): value.decode(errors="replace") for name, value in os.environb.items()}

@@ -166,7 +166,9 @@ class _Processes:
             self._drop_copies()
             program, self._kept = from_kept_files(owner.program, client.context.scenario.inputs)
             self.errors.with_users_paths = self._kept.with_users_paths
-            request = on_machine(program, client.context.spec, client.site, env | self._kept.env, owner.label)
+            request = on_machine(
+                program, client.context.spec, client.site, env | self._kept.env, owner.label, client.name
+            )
         else:
             request = ClientRequest(list(owner.program.command), env, id=await self._container())
         process = self._process = await ClientProcess.start(owner.socket, request, self.errors, owner.workload)

@@ -156,7 +156,8 @@ class MemberWorld:
 
 
 def renamed(rule: Rule, rename: Callable[[str], str]) -> Rule:
-    return replace(rule, src=tuple(map(rename, rule.src)), dst=tuple(map(rename, rule.dst)))
+    beside = tuple((client, rename(pod), rename(machine)) for client, pod, machine in rule.beside)
+    return replace(rule, src=tuple(map(rename, rule.src)), dst=tuple(map(rename, rule.dst)), beside=beside)
 
 
 def _named_ends(rule: Mapping[str, Any]) -> list[str]:

@@ -89,12 +89,30 @@ async def connect_as_host(host: str, source: str, to: tuple[str, int], path: Pat
     request = {"protocol": "TCP", "from": source, "to": list(to), "host": host, "confined": confined}
     if not is_private(source):
         return await _connect_on_machine(source, *to, await _insist(path, "open", request))
-    sock = await socket_from(source, path)
+    return await _connect_announced(await socket_from(source, path), source, to, path, request)
+
+
+async def connect_as_client(client: str, source: str, to: tuple[str, int], path: Path) -> socket.socket:
+    """Returns a TCP connection from outside of the cluster that the data path counts as one of `client`. Raises
+    OSError."""
+    sock = await socket_from(source, path) if is_private(source) else socket.socket()
+    request = {"protocol": "TCP", "from": source, "to": list(to), "client": client}
+    return await _connect_announced(sock, source, to, path, request)
+
+
+async def _connect_announced(
+    sock: socket.socket, source: str, to: tuple[str, int], path: Path, request: Message
+) -> socket.socket:
+    """Tells the data path the socket's port, by which it will know the connection, and connects."""
     try:
+        sock.setblocking(False)
         sock.bind((source, 0))
-        if "errno" in await _insist(path, "expect", {**request, "port": sock.getsockname()[1]}):
-            raise _unreachable()
-        await asyncio.get_running_loop().sock_connect(sock, to)
+        op = "expect" if is_private(source) else "open"
+        answer = await _insist(path, op, {**request, "port": sock.getsockname()[1]})
+        if "errno" in answer:
+            raise OSError(answer["errno"], os.strerror(answer["errno"]))
+        await asyncio.get_running_loop().sock_connect(sock, (to[0], answer["port"]))
+        await asyncio.sleep(answer.get("handshake", 0))
     except BaseException:
         sock.close()
         raise

@@ -54,7 +54,7 @@ class Origin:
     """Where a program is. `pod`: "namespace/name", or "" for a program of the machine itself. `unreached`: why its
     calls are not intercepted. `contained`: it runs in the namespaces of a container, without any privilege here.
     `workload`: that of a run, if the program is one of its clients. `host_ports`: those of its node that lead to
-    the pod, each as the fields of a `HostPort`."""
+    the pod, each as the fields of a `HostPort`. `client`: its name, if it is such a client on no machine."""
 
     ip: str
     machine: str
@@ -64,6 +64,7 @@ class Origin:
     contained: bool = False
     workload: str = ""
     host_ports: Sequence[Sequence[str | int]] = ()
+    client: str = ""
 
 
 @dataclass(slots=True)
@@ -236,6 +237,10 @@ class Interceptor:
             return None if error.errno in _KERNELS_ERRORS else _failure(error)
         with sock:
             if not self._has_to_lead(call, sock, addresses[0], caller.origin):
+                if call.name == "connect" and addresses[0] and _is_of_client(sock, caller.origin):
+                    request = _open_request(caller.origin, "TCP", *addresses[0])
+                    with suppress(OSError):  # the kernel will refuse the call itself
+                        yield {**request, **_introduction(sock, caller.origin), "op": "expect"}
                 return None
             try:
                 if call.name in ("sendmsg", "sendmmsg") and sock.type == socket.SOCK_DGRAM:
@@ -385,6 +390,8 @@ class Interceptor:
         leaves = not ip.startswith("127.") or ip.startswith(_OF_THE_MACHINE)
         request = _open_request(origin, _PROTOCOLS[sock.proto], ip, port)
         if not leaves:
+            if _is_of_client(sock, origin):
+                request |= _introduction(sock, origin)
             _bind_client(sock, origin, connects)
             if (own := own_address(sock))[0] != origin.ip:
                 request["port"] = own[1]
@@ -462,6 +469,18 @@ def _bind(sock: socket.socket, address: SocketAddress, caller: _Caller) -> int |
 
 def _is_unicast(ip: str) -> bool:
     return not ip_address(ip).is_multicast and ip != "255.255.255.255"
+
+
+def _is_of_client(sock: socket.socket, origin: Origin) -> bool:
+    is_tcp = sock.family in (socket.AF_INET, socket.AF_INET6) and _PROTOCOLS.get(sock.proto) == "TCP"
+    return bool(origin.client) and is_tcp and sockets.is_closed(sock)
+
+
+def _introduction(sock: socket.socket, origin: Origin) -> Message:
+    """Gives the socket a port, by which the data path tells this client from others that have the same address."""
+    if not own_address(sock)[1]:
+        sock.bind(in_family(sock, (origin.ip, 0)))
+    return {"client": origin.client, "port": own_address(sock)[1]}
 
 
 def _bind_client(sock: socket.socket, origin: Origin, connects: bool) -> None:

@@ -379,7 +379,7 @@ class DataPath:
         if "host" in message:
             host = message["host"] and in_world(cluster_of(source.machine), message["host"])
             source = replace(source, host=host, confined=message["confined"])
-        return source, to
+        return replace(source, client=message.get("client", "")), to
 
     def _open(self, message: Message) -> Message:
         source, to = self._ends(message)
@@ -394,7 +394,7 @@ class DataPath:
             self._router.contacts.note_client(workload, source.machine, f"{to.ip}:{to.port}")
         try:
             if to.protocol == "TCP":
-                listener, handshake = self._streams.open(source, to)
+                listener, handshake = self._streams.open(source, to, message["port"] if source.client else 0)
             elif leaves:
                 return dict(zip(("ip", "port"), self._datagrams.nowhere(), strict=True))
             else:

@@ -11,11 +11,11 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Protocol
 
-from cluster.faults.rules import OUTSIDE, Partition
+from cluster.faults.rules import Partition
 from cluster.faults.ruleset import RuleSet
 from cluster.journal.records import Record
 from cluster.world.host import Bus, Links
-from nodes.network.datapath.routing import End, NoRoute, Route
+from nodes.network.datapath.routing import End, NoRoute, Route, client_end
 from nodes.network.datapath.shaping import Flow
 from nodes.network.datapath.shares import ANSWERED, DROPPED, PAUSED, REFUSED, RESET, WRONG, EndpointHistory, Share
 from nodes.network.datapath.simulated import SimulatedDataPath
@@ -70,8 +70,8 @@ class ComputedDataPath(SimulatedDataPath):
         self._outdated: dict[Client, None] = {}
         self._starting: list[str] = []
 
-    def watch(self, client: Client, source: tuple[str, str], to: tuple[str, int]) -> None:
-        end, address = End(source[0], source[1] or OUTSIDE), ServiceAddress(*to, "TCP")
+    def watch(self, client: Client, source: tuple[str, str, str], to: tuple[str, int]) -> None:
+        end, address = client_end(*source), ServiceAddress(*to, "TCP")
         self._watches[client] = _Watch(end, address, EndpointHistory(client.timeout))
         self._concerned.setdefault(address, {})[client] = None
         self._update(client)

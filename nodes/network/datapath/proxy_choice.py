@@ -17,6 +17,12 @@ class _Side:
 
     names: frozenset[str]
     lost: frozenset[str]
+    rule: Rule
+
+    def has(self, machine: str, client: str) -> bool:
+        """A client that the rule has put beside a pod uses the proxies that the pod's machine would."""
+        neighbour = self.rule.neighbour_of(client)
+        return (neighbour[1] if neighbour else machine) in self.names
 
 
 class ProxyChoice:
@@ -25,10 +31,10 @@ class ProxyChoice:
     def __init__(self, rules: Iterable[Rule] = ()) -> None:
         self._sides = [side for rule in rules if _is_cut(rule) for side in _sides_of(rule)]
 
-    def nodes_for(self, machine: str, nodes: list[str]) -> list[str]:
+    def nodes_for(self, machine: str, nodes: list[str], client: str = "") -> list[str]:
         """Returns those of the nodes that are on this machine's side of every cut. A side without a node, such as one
         of pods or masters, gets those that it reaches. One that reaches none gets all."""
-        sides = [side for side in self._sides if machine in side.names]
+        sides = [side for side in self._sides if side.has(machine, client)]
         for side in sides:
             nodes = [node for node in nodes if node not in side.lost] or nodes
         for side in sides:
@@ -44,6 +50,6 @@ def _is_cut(rule: Rule) -> bool:
 def _sides_of(rule: Rule) -> Iterator[_Side]:
     whole = rule.with_outside()
     for end, near, far in (("src", whole.src, whole.dst), ("dst", whole.dst, whole.src)):
-        yield _Side(frozenset(near), frozenset(far))
+        yield _Side(frozenset(near), frozenset(far), rule)
         if f"beside-{end}" in rule.outside:
-            yield _Side(frozenset((*near, OUTSIDE)), frozenset())
+            yield _Side(frozenset((*near, OUTSIDE)), frozenset(), rule)

@@ -37,11 +37,18 @@ class End:
     host: str = ""
     confined: bool = False
     """Whether this client may reach only the pods and workers of its cluster. An apiserver's proxy is such a client."""
+    client: str = ""
+    """The name of a workload's client on the machine OUTSIDE. All share one address, and a cut may part them."""
 
     @property
     def name(self) -> str:
         """What fault rules and their counts call it."""
         return POD + self.pod if self.pod else self.host or self.machine
+
+
+def client_end(ip: str, machine: str, name: str) -> End:
+    """Returns the end of a workload's client, which is outside of the cluster if `machine` is ""."""
+    return End(ip, machine) if machine else End(ip, OUTSIDE, client=name)
 
 
 @dataclass(slots=True)
@@ -290,7 +297,7 @@ class Router:
 
     def has_same_ends(self, route: Route) -> bool:
         """Returns whether its addresses are still those of the same pods."""
-        return all(self.end(end.ip, end.machine) == end for end in route.hops)
+        return all(end.client or self.end(end.ip, end.machine) == end for end in route.hops)
 
     def is_current(self, route: Route) -> bool:
         """Whether its endpoint is still one of its Service, and its addresses are still those of the same pods."""
@@ -309,7 +316,7 @@ class Router:
         for cluster in self._clusters_with(to):
             if source.machine == OUTSIDE or cluster_of(source.machine) == cluster:
                 names = [name for name in self.nodes if cluster_of(name) == cluster]
-                own = (self.nodes[name] for name in self.proxies.nodes_for(source.machine, names))
+                own = (self.nodes[name] for name in self.proxies.nodes_for(source.machine, names, source.client))
                 newest = max(own, key=lambda n: (n.revision, to in n.rules))  # each cluster counts its own revisions
                 if to in newest.rules:
                     return newest.rules[to].for_any_node()

@@ -108,7 +108,10 @@ class TrafficFaults:
     def _matches(self, rule: Rule, src: End, dst: End) -> bool:
         if any(end.host.startswith(ADDRESS) and end.host not in (*rule.src, *rule.dst) for end in (src, dst)):
             return False
-        link = Link(src.name if src.pod else src.host, src.machine, dst.name if dst.pod else dst.host, dst.machine)
+        sender, receiver = _as_seen_by(rule, src), _as_seen_by(rule, dst)
+        if sender == receiver and (src.client or dst.client):
+            return False  # nothing comes between a client and the pod beside it
+        link = Link(*sender, *receiver)
         if rule.matches_traffic(link):
             return True
         balancer = next((end.machine for end in (src, dst) if split(end.machine)[1] == BALANCER), "")
@@ -120,6 +123,11 @@ class TrafficFaults:
         """The pods of a machine share its link, unless the rule names them."""
         a, b = (end.name if end.name in (*rule.src, *rule.dst) else end.machine for end in (src, dst))
         return self._states.setdefault((rule.id, a, b), LinkState())
+
+
+def _as_seen_by(rule: Rule, end: End) -> tuple[str, str]:
+    """Returns the name and the machine by which a rule knows an end."""
+    return rule.neighbour_of(end.client) or (end.name if end.pod else end.host, end.machine)
 
 
 class Flow:

@@ -15,13 +15,12 @@ from typing import Any
 from cluster.config.cluster_names import cluster_of, in_world, split
 from cluster.config.node_hosts import node_of_host
 from cluster.faults.container_rules import PauseContainer, container_label
-from cluster.faults.rules import OUTSIDE
 from cluster.faults.ruleset import RuleSet
 from cluster.journal.records import Record
 from cluster.world.cpu.machine import MachineCpu
 from cluster.world.host import Bus, Links
 from nodes.network.datapath.proxy_choice import ProxyChoice
-from nodes.network.datapath.routing import End, NoRoute, Route, Router
+from nodes.network.datapath.routing import End, NoRoute, Route, Router, client_end
 from nodes.network.datapath.shaping import BACK, FORTH, RETRANSMISSION, SYN_RETRIES, Flow, Stream, TrafficFaults
 from nodes.proxy.table import ServiceAddress
 
@@ -79,7 +78,7 @@ class SimulatedDataPath:
 
     async def exchange(
         self,
-        source: tuple[str, str],
+        source: tuple[str, str, str],
         to: tuple[str, int],
         sizes: tuple[int, int],
         listens: Callable[[str, str, int], bool],
@@ -105,7 +104,7 @@ class SimulatedDataPath:
 
     async def reach(
         self,
-        source: tuple[str, str],
+        source: tuple[str, str, str],
         to: tuple[str, int],
         sizes: tuple[int, int] | None,
         listens: Callable[[str, str, int], bool],
@@ -125,9 +124,9 @@ class SimulatedDataPath:
         self._startup, self._startup_since = seconds, asyncio.get_running_loop().time()
 
     async def _find_server(
-        self, source: tuple[str, str], to: tuple[str, int], listens: Callable[[str, str, int], bool]
+        self, source: tuple[str, str, str], to: tuple[str, int], listens: Callable[[str, str, int], bool]
     ) -> tuple[Route, Flow, _Container | None]:
-        route, flow = await self._connect(End(source[0], source[1] or OUTSIDE), ServiceAddress(*to, "TCP"))
+        route, flow = await self._connect(client_end(*source), ServiceAddress(*to, "TCP"))
         return route, flow, self._server(route, listens)
 
     def _server(self, route: Route, listens: Callable[[str, str, int], bool]) -> _Container | None:

@@ -68,18 +68,20 @@ class Streams:
         self._wire = wire or Wire(readers)
         self.silence = Silence(self._wire.mute)
         self._waiting: dict[Attempt, None] = {}
-        self._expected: dict[tuple[ServiceAddress, str], deque[Attempt]] = {}
+        self._expected: dict[tuple[ServiceAddress, str, int], deque[Attempt]] = {}
         self.members: OrderedDict[tuple[str, int, str], str] = OrderedDict()
         """The member that served a connection, by the client's address and port and the address that it asked for."""
 
-    def open(self, source: End, to: ServiceAddress) -> tuple[Listener, float]:
-        """Where the client has to connect, and the seconds of its handshake. OSError if it is refused."""
+    def open(self, source: End, to: ServiceAddress, port: int = 0) -> tuple[Listener, float]:
+        """Where the client has to connect, and the seconds of its handshake. OSError if it is refused.
+
+        With the client's `port`, its connection is not mistaken for another from the same address."""
         attempt = Attempt(source, to, self._loop.time())
         try:
             if self.send_syn(attempt):
                 self.dial(attempt)
                 listener = self.listeners.to(to)
-                self._expected.setdefault((to, source.ip), deque()).append(attempt)
+                self._expected.setdefault((to, source.ip, port), deque()).append(attempt)
             else:
                 ip = source.ip if self._router.leaves(to) else to.ip
                 listener = listen(ServiceAddress(ip, to.port, to.protocol), 0, backlog=0)
@@ -164,10 +166,12 @@ class Streams:
             self._loop.call_later(0.1, self._accept_again, listener)
             return
         source = listener.origins.pop(port, ip)
-        has_asked = bool(self._expected.get((listener.address, source)))  # it may have sent all and closed by now
+        known_port = port if self._expected.get((listener.address, source, port)) else 0
+        # One that has asked may have sent all and closed by now.
+        has_asked = bool(self._expected.get((listener.address, source, known_port)))
         if not self._wire.accounts.is_ours(listener.sock, (ip, port), if_gone=has_asked):
             reset(client)
-        elif expected := self._expected.get((listener.address, ip := self._wire.visitor(listener, source))):
+        elif expected := self._expected.get((listener.address, ip := self._wire.visitor(listener, source), known_port)):
             attempt = expected.popleft()
             attempt.client = client
             self.establish(attempt)

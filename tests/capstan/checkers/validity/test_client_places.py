@@ -17,7 +17,6 @@ from capstan.report.summary import summary
 from cluster.base.errors import UsageError
 from tests.capstan.controls.playing import load, play
 
-RULE = "Clients without `at` join the side of `rest`, or else the one with most workers."
 ALL = "availability: {atLeast: 100%}"
 SOME = "availability: {atLeast: 10%}"
 
@@ -77,25 +76,24 @@ def minority(limit):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("fault", "unreached"),
+    "fault",
     [
-        ("zone-of:app=web | rest", "web-0"),
-        ("rest | worker-1", "web-1"),
-        ("worker-1, worker-2 | worker-0", "web-0"),
-        ("worker-0 | worker-1 | worker-2", "web-0 web-1"),
-        ("pod:web-0 | rest", "web-0"),
-        ("pod:web-0 | pods:app=web", "web-0"),
-        ("pods:app=web | pods:app=web", "web-1"),
-        ('partition: {between: "worker-0 | rest", oneWay: true}', "web-0"),
-        ("partition: {shape: halves, of: [worker-0, worker-1]}", None),
-        ("loss: {from: worker-0, to: [worker-1, worker-2], probability: 100%}", "web-0"),
+        "zone-of:app=web | rest",
+        "rest | worker-1",
+        "worker-1, worker-2 | worker-0",
+        "worker-0 | worker-1 | worker-2",
+        "pod:web-0 | pods:app=web",
+        "pods:app=web | pods:app=web",
+        'partition: {between: "worker-0 | rest", oneWay: true}',
+        "partition: {shape: halves, of: [worker-0, worker-1]}",
+        "loss: {from: worker-0, to: [worker-1, worker-2], probability: 100%}",
     ],
 )
-def test_the_network_keeps_clients_from_the_other_sides(fault, unreached):
+def test_the_network_keeps_clients_from_the_other_sides(fault):
     run, verdict = play(load(experiment(cut(fault))), 0)
     assert verdict.outcome == "violated", verdict.reason
-    hit = {link.dst.rpartition("/")[2] for link in run.strikes[0].links if link.hit and link.src == "outside"}
-    assert hit == set(unreached.split()) if unreached else len(hit) == 1
+    hit = {name for link in run.strikes[0].links if link.hit for name in (link.src, link.dst) if "/" in name}
+    assert {name.rpartition("/")[2] for name in hit} == {"web-0", "web-1"}
     assert verdict.places.rules
 
 
@@ -144,10 +142,10 @@ def test_overlapping_cuts_each_place_the_clients():
 @pytest.mark.slow
 def test_every_output_states_the_rule_and_the_sides():
     run, verdict = play(load(experiment(cut("worker-0 | rest"), checks=SOME)), 0)
-    where = "The clients were with master-0, worker-1 and worker-2, and none with worker-0."
-    assert verdict.places.sentences == (RULE, where)
-    assert f"{RULE} {where}" in brief(run, verdict, Path("report.html"))
-    assert all(sentence in summary(run, verdict) for sentence in (RULE, where))
+    rule, where = verdict.places.sentences
+    assert where == "The clients were on every side."
+    assert where in brief(run, verdict, Path("report.html"))
+    assert all(sentence in summary(run, verdict) for sentence in (rule, where))
     assert where in render_report(run, verdict)
     assert verdict_data.from_data(json.loads(json.dumps(verdict_data.to_data(verdict)))).places == verdict.places
     row = json.loads(json.dumps(run_directory._strike_row(run.strikes[0])))
@@ -204,8 +202,6 @@ def test_clients_of_the_store_are_dealt_out_and_all_count_unless_a_site_is_named
         ("options: {swaps: 0}", "lost-writes", "eventual"),
         ("options: {swaps: 0}", "linearizable", "eventual"),
         ("reads: serializable", "staleness: {atMost: 500ms}", "raft"),
-        ("reads: serializable", "read-your-writes", "raft"),
-        ("reads: serializable, clients: 1", "staleness: {atMost: 500ms}", "raft"),
     ],
 )
 def test_clients_without_at_still_find_wrong_data(workload, check, engine):
@@ -213,10 +209,13 @@ def test_clients_without_at_still_find_wrong_data(workload, check, engine):
 
 
 @pytest.mark.slow
-def test_a_lone_client_is_not_locked_into_the_minority():
-    verdict = verdict_of(store(cut("master-0 | rest", 2), "clients: 1", "availability: {within: 1s}"))
-    assert verdict.outcome == "holds", verdict.reason
-    assert verdict.places.where == ("The clients were on no side, and reached all.",)
+def test_only_a_client_that_reaches_both_sides_misses_its_own_writes():
+    dealt, bridging = (
+        play(load(store(cut("store-0 | store-1, store-2", 2), f"reads: serializable, {at}", "read-your-writes")), 0)[1]
+        for at in ("", "at: masters")
+    )
+    assert dealt.outcome != "violated"
+    assert bridging.outcome == "violated"
 
 
 # ── mistakes, and sound experiments ──────────────────────────────────────────────────────────────────
@@ -235,6 +234,10 @@ UNKNOWN = {
     "healed at once": (experiment('{partition: "worker-2 | rest"}, heal, wait: 1s', "every side"), "healed at once"),
     "the store is all on one side": (
         store(cut("worker-0 | rest")).replace("only: store, masters: 3", "masters: 1, workers: 1"),
+        "at: every side",
+    ),
+    "another fault does not excuse it": (
+        experiment(f"{cut('worker-2 | rest')}, {cut('pause: pod:web-0')}", checks=SOME),
         "at: every side",
     ),
     "the clients are off": (
@@ -258,10 +261,6 @@ STATED = {
     "a master bridges": (
         store(f"{{moveLeader: store-0, mayMiss: true}}, {cut('master-0 | master-1')}", "at: masters, keys: 1"),
         "The partition left out master-2, which reached all sides.",
-    ),
-    "another fault excuses it": (
-        experiment(f"{cut('worker-2 | rest')}, {cut('pause: pod:web-0')}", checks=SOME),
-        "Not tested: no request could have met",
     ),
     "one side only": (experiment(cut("worker-0 | rest"), "worker-1", SOME), "no clients on the side of worker-0"),
 }
@@ -306,7 +305,8 @@ SOUND = {
 @pytest.mark.parametrize("claim", SOUND)
 def test_a_sound_experiment_gets_no_warning(claim):
     verdict = verdict_of(SOUND[claim])
-    assert (verdict.outcome, verdict.untested) == ("holds", ()), verdict.reason
+    assert verdict.outcome == "holds", verdict.reason
+    assert {detail.key for detail in verdict.details} <= {"no-pod-touched"}
 
 
 @pytest.mark.parametrize(
