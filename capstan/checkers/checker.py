@@ -206,33 +206,16 @@ class Risk:
     In a run without faults, these are the pods that its changes struck."""
     unsynced_bytes: int | None = None
     """The bytes that power cuts took from volumes."""
-    pods: int | None = None
     spared_serving: int | None = None
-    """The pods of the application, and how many of those that served clients or peers no fault has struck."""
-    clients: int | None = None
-    """The own clients that ran side by side."""
+    """The pods that served clients or peers, and that no fault has struck."""
     states: int | None = None
     """The states of power cuts from which pods have recovered after the run."""
-    longest_fault_ms: int | None = None
-    """The milliseconds of the longest fault that was in force for a while."""
-    ext4_cuts: int | None = None
-    """The power cuts and records with `order: ext4`, if the run has no others."""
     simulated_starts: int | None = None
     """The simulated pods without a readiness probe or a start time of their own that started after the first fault."""
-    writes_during: int | None = None
-    """The writes that began and were acknowledged while one fault was in force."""
-    ended_pods: int | None = None
-    """The pods whose processes a fault or a change has ended."""
-    unwiped_pods: int | None = None
-    """The serving pods with volumes that no fault has wiped, if several have volumes."""
-    overlapping_faults: int | None = None
-    """The faults that began while another was in force, if there were several."""
-    tearing_faults: int | None = None
-    """The faults that may have left a part of a write, if the power was cut."""
-    recorded_removals: int | None = None
-    """The renames and removals of files in the records of crash states."""
     changes: int | None = None
     """The changes of the timeline that reached the pods, if the run has no faults. They take the place of those."""
+    others: Mapping[str, int | None] = field(default_factory=dict, hash=False)
+    """The further counts in a stored verdict of an earlier release."""
 
 
 @dataclass(frozen=True, slots=True)

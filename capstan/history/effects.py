@@ -57,8 +57,6 @@ Manner = Literal[
     # pods
     "without grace",
     # power cuts
-    "tearing",
-    "in the order of ext4",
     # refusals
     "for lack of space",
 ]

@@ -51,8 +51,6 @@ def _manners(args: Mapping[str, object]) -> tuple[Manner, ...]:
         "bridge": shape == "bridge",
         "by kind of message": args.get("kinds"),
         "without grace": args.get("grace") == 0,
-        "tearing": args.get("unsynced", "lost") not in ("lost", "kept"),
-        "in the order of ext4": args.get("order") == "ext4",
     }
     return tuple(manner for manner in applies if applies[manner])
 

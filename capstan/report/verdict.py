@@ -56,7 +56,7 @@ def to_data(verdict: Verdict) -> dict[str, Any]:
     optional["unused"] = list(verdict.unused)
     optional["losses"] = [plain({"fault": fault, **asdict(loss)}) for fault, loss in verdict.losses]
     optional["gaps"] = list(map(asdict, verdict.gaps))
-    optional["risk"] = verdict.risk and asdict(verdict.risk)
+    optional["risk"] = verdict.risk and _counts(verdict.risk)
     optional["places"] = verdict.places and plain(asdict(verdict.places))
     return {
         "format": FORMAT,
@@ -67,6 +67,11 @@ def to_data(verdict: Verdict) -> dict[str, Any]:
         **_subject(verdict),
         "checks": [_judged(judged) for judged in verdict.results],
     } | {name: value for name, value in optional.items() if value}
+
+
+def _counts(risk: Risk) -> dict[str, Any]:
+    counts = asdict(risk)
+    return {**counts.pop("others"), **counts}
 
 
 def _subject(judged: Finding | Verdict) -> dict[str, str]:
@@ -232,12 +237,12 @@ def _read_places(data: Any, place: str) -> Places:
 
 
 def _read_risk(data: Any, place: str) -> Risk:
-    counts = _object(data, place, [each.name for each in fields_of(Risk)])
-    counts = {"writes": None, "operations": None, **counts}
+    counts = {"writes": None, "operations": None, **_object(data, place)}
     for name, count in counts.items():
         if type(count) is not int and (count is not None or name == "operations"):
             raise UsageError(f"{name} {count!r} is not a whole number", place=place)
-    return Risk(**counts)
+    known = {each.name: counts.pop(each.name, None) for each in fields_of(Risk) if each.name != "others"}
+    return Risk(**known, others=counts)
 
 
 def _rows(fields: Mapping[str, Any], name: str, read: Callable[[Any], Any], place: str) -> tuple[Any, ...]:

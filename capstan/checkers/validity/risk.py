@@ -13,7 +13,6 @@ import math
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import accumulate
 from typing import Literal
 
 from capstan.checkers.application import (
@@ -35,11 +34,10 @@ from capstan.checkers.validity.chances import divides_a_workload, reads_across, 
 from capstan.checkers.validity.gaps import Gap, gap
 from capstan.checkers.validity.near_misses import near_misses
 from capstan.checkers.validity.own_clients import report_of, unanswered_at_last
-from capstan.checkers.validity.unmodelled import has_volume
 from capstan.history.crash_states import sweeps_in
 from capstan.history.effects import EffectKind
 from capstan.history.record import FINAL_MODE, Operation
-from capstan.history.run import AT_ONCE, InjectedFault, Run, TimelineEvent
+from capstan.history.run import InjectedFault, Run, TimelineEvent
 from cluster.api.meta import key_of
 from cluster.config.cluster_names import in_world
 from cluster.faults.power import VolumeLoss
@@ -226,19 +224,9 @@ class Exposure:
             struck_serving_peers=len(struck & self._serving - self._asked),
             struck_idle=len(struck - self._serving),
             unsynced_bytes=self._unsynced_bytes(),
-            pods=len(self._application.pods) if self._application else None,
             spared_serving=len(self._served_before_last(self._blamed, members) - struck),
-            clients=self._own_clients(operations),
             states=sum(each.states for each in sweeps_in(self._run.finals)) or None,
-            longest_fault_ms=self._longest_fault_ms(),
-            ext4_cuts=self._ext4_cuts(),
             simulated_starts=self._simulated_starts(members, since),
-            writes_during=_writes_during(hazards, writes),
-            ended_pods=_ended_pods(hazards),
-            unwiped_pods=self._unwiped_pods(members),
-            overlapping_faults=_overlapping(hazards),
-            tearing_faults=self._tearing_faults(),
-            recorded_removals=self._recorded_removals(),
             changes=changes,
         )
 
@@ -247,43 +235,11 @@ class Exposure:
         last_began = max(hazard.since for hazard in hazards or self.hazards)
         return self._serving.intersection(pod.name for pod in pods if pod.since < last_began)
 
-    def _longest_fault_ms(self) -> int | None:
-        lasting = [fault for fault in self._struck if not fault.healed_at_once and not _acts_once(fault)]
-        longest = max((fault_end(fault, self._run) - fault.since for fault in lasting), default=0.0)
-        return round(1000 * longest) if longest > AT_ONCE else None
-
-    def _ext4_cuts(self) -> int | None:
-        ext4 = [
-            fault.was("in the order of ext4") for fault in self._struck if fault.did("unsynced lost") and fault.losses
-        ]
-        ext4 += [sweep.order == "ext4" for sweep in sweeps_in(self._run.finals)]
-        return len(ext4) if ext4 and all(ext4) else None
-
-    def _unwiped_pods(self, pods: Iterable[SeenPod]) -> int | None:
-        keeping = self._served_before_last(self.hazards, filter(has_volume, pods))
-        wiped = {name for fault in self._struck if fault.did("wiped") for name in self._pods_of(fault)}
-        return len(keeping - wiped) if len(keeping) > 1 else None
-
-    def _tearing_faults(self) -> int | None:
-        return None if self._unsynced_bytes() is None else sum(map(self._may_have_torn, self._struck))
-
-    def _may_have_torn(self, fault: InjectedFault) -> bool:
-        has_taken_bytes = any(loss.bytes for loss in self._losses_of([fault]))
-        return fault.did("damaged") or (has_taken_bytes and fault.was("tearing"))
-
-    def _recorded_removals(self) -> int | None:
-        counts = [sweep.removals for sweep in sweeps_in(self._run.finals) if sweep.removals is not None]
-        return sum(counts) if counts else None
-
     def _simulated_starts(self, pods: Iterable[SeenPod], since: float) -> int | None:
         if self._run.meta.runtime:
             return None
         new = [pod for pod in pods if pod.since >= since and pod.name in self._serving]
         return sum(not _states_its_start(pod) for pod in new) or None
-
-    def _own_clients(self, operations: Iterable[Operation]) -> int | None:
-        own = self._run.meta.own_clients
-        return len({o.client for o in operations if o.workload in own and o.mode != FINAL_MODE}) or None
 
     def _operations(self) -> list[Operation]:
         run = self._run
@@ -431,27 +387,9 @@ def _final_reads_since(run: Run) -> float:
     return max(_healing_since(run), last_ordinary, first_read - _OPENING)
 
 
-def _writes_during(hazards: Sequence[Hazard], writes: Sequence[Operation]) -> int | None:
-    if not writes:
-        return None
-    return sum(any(each.since <= write.start and write.end <= each.until for each in hazards) for write in writes)
-
-
 def _acts_once(fault: InjectedFault) -> bool:
     """Such a fault damages what is there when it begins, and nothing later."""
     return bool(fault.effects) and fault.effects == tuple(fault.effects_of(*fairness.BEYOND_HEALING))
-
-
-def _overlapping(hazards: Sequence[Hazard]) -> int | None:
-    """The `hazards` are in the order in which they began."""
-    if len(hazards) < 2:
-        return None
-    latest_ends = accumulate((hazard.until for hazard in hazards), max)
-    return sum(later.since < end for later, end in zip(hazards[1:], latest_ends, strict=False))
-
-
-def _ended_pods(hazards: Sequence[Hazard]) -> int:
-    return len(frozenset[str]().union(*(each.pods for each in hazards if each.ends)))
 
 
 def _states_its_start(pod: SeenPod) -> bool:

@@ -147,7 +147,7 @@ def test_no_twin_is_blamed(name, tmp_path):
     assert sweep.pairs_tried == sweep.pairs
     assert verdict["risk"]["states"] == sweep.written == sweep.states >= 10
     if name in ("no-sync", "two-renames"):
-        assert bool(verdict["risk"]["recorded_removals"]) == (name == "two-renames")
+        assert bool(sweep.removals) == (name == "two-renames")
 
 
 @pytest.mark.soak

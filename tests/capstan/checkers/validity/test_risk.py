@@ -133,7 +133,7 @@ def test_availability_holds_after_a_fault_on_an_idle_replica_and_says_so():
     verdict = evaluate(database("set", on("kill", 5, "db-2")), [ManualCheckRequest("availability", {"atLeast": "9%"})])
     assert (verdict.outcome, verdict.risk) == (
         "holds",
-        Risk(0, 0, 1, 0, 0, 1, None, 3, 1, 1, longest_fault_ms=1000, writes_during=0, ended_pods=0),
+        Risk(0, 0, 1, 0, 0, 1, None, 1),
     )
 
 
@@ -203,15 +203,16 @@ def test_every_form_of_a_verdict_says_what_was_at_risk():
     assert summary(case, verdict).splitlines()[1] == line
     assert line in junit(case, verdict)
     assert line in render_report(case, verdict)
-    of_faults = {"longest_fault_ms": 1000, "writes_during": 0, "ended_pods": 1, "tearing_faults": 0}
-    assert verdict.risk == Risk(1, 3, 1, 1, 0, 0, 40, 3, 0, 1, **of_faults)
+    assert verdict.risk == Risk(1, 3, 1, 1, 0, 0, 40, 0)
     assert from_data(json.loads(json.dumps(to_data(verdict)))).risk == verdict.risk
 
 
 def test_a_stored_verdict_needs_no_risk_but_a_right_one():
     data = to_data(judge("set", on("kill", 8, "db-0")))
     assert from_data({name: data[name] for name in data if name != "risk"}).risk is None
-    for wrong in ({}, {"operations": "many"}, {"operations": 1, "bytes": 1}, []):
+    earlier = data | {"risk": data["risk"] | {"ended_pods": 1}}
+    assert to_data(from_data(earlier)) == earlier
+    for wrong in ({}, {"operations": "many"}, {"operations": 1, "bytes": "1"}, []):
         with pytest.raises(UsageError, match="risk"):
             from_data(data | {"risk": wrong})
 
@@ -274,60 +275,12 @@ def test_a_queue_says_that_it_has_let_duplicates_pass():
     assert detail_keys(verdict) == ("duplicates-allowed",)
 
 
-@pytest.mark.parametrize(("wiped", "left"), [((), 2), (("db-1",), 1), (("db-0", "db-1"), 0)])
-def test_the_risk_counts_the_replicas_that_kept_their_data(wiped, left):
-    wipes = [on("restart", 10, name, args={"disk": "wipe"}) for name in wiped]
-    risk = judge("set", on("kill", 8, "db-0"), *wipes, contacts=BOTH).risk
-    assert risk.unwiped_pods == left
-
-
-@pytest.mark.parametrize(("times", "is_named"), [((8,), False), ((8, 8.5), False), ((8, 10), True)])
-def test_the_risk_says_if_the_faults_only_followed_each_other(times, is_named):
-    faults = [on("pause", since, f"db-{n}") for n, since in enumerate(times)]
-    assert (judge("set", *faults, contacts=BOTH).risk.overlapping_faults == 0) == is_named
-
-
-@pytest.mark.parametrize(
-    ("unsynced", "taken", "is_named"), [("lost", 9, True), ("prefix", 0, True), ("prefix", 9, False)]
-)
-def test_the_risk_says_if_no_write_was_torn(unsynced, taken, is_named):
-    risk = judge("set", power_cut(6.5, unsynced, bytes=taken)).risk
-    assert (risk.tearing_faults == 0) == is_named
-
-
-@pytest.mark.parametrize(("stored", "is_named"), [({"removals": 0}, True), ({"removals": 2}, False), ({}, False)])
-def test_the_risk_says_if_a_record_has_met_no_compaction(stored, is_named):
-    finals = {"crashStates": [{"pod": "default/db-0", "place": "", "states": 5, "findings": [], **stored}]}
-    risk = judge("set", on("kill", 8, "db-0"), finals=finals).risk
-    assert (risk.recorded_removals == 0) == is_named
-
-
-def test_a_wipe_does_not_last_until_it_is_undone():
-    wipe = strike("disk", 7, 14, "pod/default/db-0", args={"way": "wipe"})
-    assert judge("set", wipe, on("kill", 10, "db-0")).risk.longest_fault_ms == 1000
-
-
 def test_the_risk_names_what_the_clients_and_the_faults_left_out():
     verdict = judge("set", on("kill", 8, "db-0"), contacts=(asks("db-0"), dials("db-0", "db-1")))
     risk = verdict.risk
-    assert (risk.clients, risk.pods_read, risk.pods, risk.spared_serving) == (1, 1, 3, 1)
-    assert (risk.longest_fault_ms, risk.unsynced_bytes, risk.ended_pods) == (1000, None, 1)
+    assert (risk.pods_read, risk.spared_serving, risk.unsynced_bytes) == (1, 1, None)
     assert at_risk(risk).endswith("No power cut tested the syncs.")
     assert judge("set", on("kill", 8, "db-0"), contacts=BOTH).risk.pods_read == 2
-
-
-@pytest.mark.parametrize(("orders", "is_named"), [(["ext4"], True), (["ext4", "posix"], False)])
-def test_the_risk_says_what_the_order_of_ext4_forgives(orders, is_named):
-    cuts = [
-        replace(power_cut(8 + 2 * n, bytes=1), args={"unsynced": "lost", "order": each})
-        for n, each in enumerate(orders)
-    ]
-    assert bool(judge("set", *cuts).risk.ext4_cuts) == is_named
-
-
-def test_the_risk_says_what_a_pause_leaves_alone():
-    risk = judge("set", strike("pause", 4, 7, "pod/default/db-0")).risk
-    assert (risk.ended_pods, risk.writes_during) == (0, 1)
 
 
 def test_a_replacement_was_not_spared_and_its_simulated_start_is_named():
