@@ -151,9 +151,10 @@ def _steps(step: Step) -> Iterator[Step]:
             for less in _steps(one):
                 yield replace(step, steps=(*step.steps[:at], less, *step.steps[at + 1 :]))
     if step.every:
+        # The reader refuses the fields of a repetition in an entry that does not repeat.
+        once = replace(step, every=0.0, repeat=0, until=None, each_time=False, repeat_for=0.0, same_targets=False)
         for repeat in lower(step.repeat or 8, 1, whole=True):
-            fewer = replace(step, repeat=int(repeat))
-            yield fewer if repeat > 1 else replace(fewer, every=0.0, each_time=False, repeat_for=0.0)
+            yield replace(step, repeat=int(repeat)) if repeat > 1 else once
     for lasting in lower(step.lasting, 0.05):
         yield replace(step, lasting=round(lasting, 3))
     if step.at is not None:

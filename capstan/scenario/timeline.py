@@ -112,8 +112,15 @@ def _entry(name: str, given: Mapping[str, YamlPart], part: YamlPart, reading: Pa
 
 def first_target(sequence: Step) -> Target | None:
     """Returns the target whose pods or machines take turns under `oneByOne`."""
-    entries = (*sequence.steps, *(inner for step in sequence.steps if step.pick_one for inner in step.steps))
-    return next((each for step in entries for each in step.args.get("targets") or step.args.get("from") or ()), None)
+    return next(filter(None, map(_target_of, sequence.steps)), None)
+
+
+def _target_of(step: Step) -> Target | None:
+    """A `pickOne` has a target only if every pick has one. After the draw it is a `parallel` of one entry."""
+    if step.action == "parallel" and (step.pick_one or len(step.steps) == 1):
+        found = [_target_of(each) for each in step.steps]
+        return found[0] if found and all(found) else None
+    return next(iter(step.args.get("targets") or step.args.get("from") or ()), None)
 
 
 def _check_question(step: Step, part: YamlPart, reading: ParseContext) -> None:

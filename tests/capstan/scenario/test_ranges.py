@@ -4,10 +4,12 @@ from random import Random
 
 import pytest
 
+from capstan.campaign.reductions import reduced_scenarios
 from capstan.nemesis.targets import select_amount
-from capstan.scenario import files
+from capstan.scenario import files, writer
 from capstan.scenario.ranges import with_draws
 from capstan.scenario.targets import target
+from capstan.scenario.timeline import first_target
 from capstan.scenario.yaml_source import FileError
 
 
@@ -31,10 +33,24 @@ def test_a_seed_keeps_one_of_the_entries():
     assert {tuple(each.action for each in step.steps) for step in steps} == {("kill",), ("pause",)}
 
 
+def test_the_picked_entry_has_the_target_that_takes_turns():
+    pick = "{parallel: [{restart: workers}, {restart: masters}], pickOne: true}"
+    steps = drawn(f"{{sequence: [{pick}], oneByOne: true}}")
+    assert {first_target(step).text for step in steps} == {"workers", "masters"}
+
+
 @pytest.mark.parametrize(("amount", "counts"), [("25%..50% rounded down", {1, 2}), ("0%..60% rounded up", {1, 2, 3})])
 def test_a_share_is_a_whole_percentage_so_that_the_end_of_its_range_comes_too(amount, counts):
     wanted = target.parse(f"{amount} of workers")
     assert {len(select_amount(list("abcd"), wanted, Random(seed))) for seed in range(200)} == counts
+
+
+def test_rounds_shrink_to_a_single_strike_that_can_be_read_again():
+    rounds = "every: 1s, repeat: 3, repeatFor: 3s, when: store is writable, eachTime: true, sameTargets: true"
+    smaller = reduced_scenarios(read(f"{{restart: one of workers, {rounds}}}"))
+    [once] = [each for each in smaller if each.timeline and not each.timeline[0].every]
+    [step] = files.parse(writer.dump(once), "again.yaml").timeline
+    assert (step.action, step.every, step.repeat) == ("restart", 0, 0)
 
 
 @pytest.mark.parametrize(
@@ -44,6 +60,7 @@ def test_a_share_is_a_whole_percentage_so_that_the_end_of_its_range_comes_too(am
         ("{stress: worker-0, cpu: 1..65}", "65 is over the limit"),
         ("{kill: 25%..50% of workers}", "no range of shares"),
         ("{sequence: [{kill: store-0}], pickOne: true}", "no entries to pick from"),
+        ("{sequence: [{parallel: [{kill: workers}, {wait: 1s}], pickOne: true}], oneByOne: true}", "has no target"),
         ("{restart: store-0, every: 1s, repeatFor: 5s}", "repeatFor without `repeat`"),
         ("{restart: store-0, every: 1s, eachTime: true}", "eachTime needs"),
     ],
