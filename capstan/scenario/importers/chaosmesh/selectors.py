@@ -216,12 +216,16 @@ def _chosen(
     pods = tuple((namespace, "", terms) for namespace, terms in product(namespaces, alternatives))
     note = f"these labels mean pods in {', '.join(namespaces)}, and the cluster's own components only in {_SYSTEM}"
     return SelectedTargets(
-        (union([(namespace, "", "+".join(filter(None, (terms, of_pods)))) for namespace, _, terms in pods]),),
+        (union(_narrowed(pods, of_pods)),),
         False,
         pods,
         (*dict.fromkeys(nodes), *([f"label:{node_labels}"] if node_labels else ())),
         (note,) if only_components else (),
     )
+
+
+def _narrowed(pods: Sequence[tuple[str, str, str]], more: str) -> list[tuple[str, str, str]]:
+    return [(namespace, name, "+".join(filter(None, (terms, more)))) for namespace, name, terms in pods]
 
 
 def union(pods: Sequence[tuple[str, str, str]]) -> str:

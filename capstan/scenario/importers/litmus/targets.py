@@ -112,10 +112,7 @@ def choose_pods(e: Experiment, app: Sequence[PodGroup], engines_namespace: str) 
         amount = "all"
     else:
         amount = _amount(e, "PODS_AFFECTED_PERC")
-    # Litmus fails if a name has no pod, whereas a label may have none.
-    named = [replace(group, names=(name,)) for group in app for name in group.names]
-    others = [group for group in app if not group.names]
-    needed = [[group] for group in named] + ([others] if others else [])
+    needed = _each_with_pods(app)
     words = tuple(dict.fromkeys(map(_word, needed)))
     if not _aim(e, SelectedTargets(words, False, machines=(labelled,) if labelled else ()), amount):
         return False
@@ -125,6 +122,13 @@ def choose_pods(e: Experiment, app: Sequence[PodGroup], engines_namespace: str) 
     if e.name != _PARTITION:
         _read_sequence(e, is_single=amount == "one" or len(names) == 1)
     return True
+
+
+def _each_with_pods(app: Sequence[PodGroup]) -> list[list[PodGroup]]:
+    """Returns the parts that each need a pod. Litmus fails if a name has no pod, whereas a label may have none."""
+    named = [[replace(group, names=(name,))] for group in app for name in group.names]
+    others = [group for group in app if not group.names]
+    return [*named, others] if others else named
 
 
 def _word(groups: Sequence[PodGroup]) -> str:
