@@ -134,7 +134,8 @@ def test_clients_on_a_machine_outside_and_in_a_pod_are_cut_off_and_go_on(shell):
     run, verdict = run_directory.load(shell.folder / "cut")
     ways = {(each.source, each.workload, each.pod) for each in run.contacts if "kube-dns" not in each.service}
     assert ways >= {("", "master", "default/db"), ("", "outside", "default/db"), ("default/client", "", "default/db")}
-    assert (verdict.about, verdict.untested) == ("application", ("the partition had no clients on the side of db",))
+    assert (verdict.about, verdict.outcome) == ("application", "holds")
+    assert "side-without-clients" in {detail.key for detail in verdict.details}
     assert {"default/client", "default/db"} <= application_of(run, ["inside"]).pods
     assert "default/client" not in application_of(run, ["master", "outside"]).pods
     assert {"master-0", "outside", "pod/default/client"} <= {link.src for link in run.strikes[0].links if link.hit}

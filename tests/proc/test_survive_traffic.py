@@ -97,6 +97,17 @@ def test_the_judges_exit_status_is_the_cell(shell, tmp_path):
     assert "Error" in (tmp_path / "answer/kill-web-judge.log").read_text()
 
 
+@pytest.mark.soak
+def test_a_judge_reaches_both_a_dependency_and_the_callers_that_have_lost_it(shell):
+    judge = {"command": [sys.executable, "-c", f"{ASK}; {ASK.replace('web', 'bank')}"]}
+    write(shell, replicas=1, env=[("BANK", "http://bank:8080/")], judge=judge)
+    bank = deployment("bank", 1, container={"image": "python:3.12-slim", "command": ["python", "-c", SERVER]})
+    objects = [*yaml.safe_load_all((shell.folder / "app.yaml").read_text()), bank, service("bank", {"port": 8080})]
+    shell.file("app.yaml", yaml.safe_dump_all(objects))
+    done, answer = survive(shell, "--faults", "away")
+    assert [row["services"]["your judge"]["text"] for row in answer["table"]] == ["passed"], done.text
+
+
 @pytest.mark.soak(command="sleep 100")
 @pytest.mark.parametrize(
     ("command", "said"),

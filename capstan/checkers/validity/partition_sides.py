@@ -4,6 +4,7 @@ A client is on the side of its machine, and without `at` where the cut has put i
 that is on no side counts for the side of each pod that it asked, if its data is judged.
 """
 
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
@@ -19,7 +20,7 @@ from capstan.checkers.fault_windows import (
     side_index,
     side_name,
 )
-from capstan.checkers.validity.gaps import Gap
+from capstan.checkers.validity.gaps import Gap, gap
 from capstan.history.effects import Names
 from capstan.history.members import cluster_of_client
 from capstan.history.record import Operation
@@ -34,16 +35,20 @@ WITHOUT_MACHINE = "which names no machine; write `machine of ...` to cut off the
 class Sides:
     """The sides of one partition that had clients, and those that lacked them.
 
-    They `are_chosen` if the scenario has placed every client with `at`."""
+    They `are_chosen` if the scenario has placed every client with `at`, or has isolated pods from all clients.
+    `needed_clients` is the number of sides if each workload had too few clients to deal one to each, and else 0."""
 
     served: tuple[Names, ...]
     unserved: tuple[Names, ...]
     are_chosen: bool = False
+    needed_clients: int = 0
 
     @property
     def gap(self) -> Gap | None:
         if not self.unserved or self.are_chosen:
             return None
+        if needed := self.needed_clients:
+            return gap("cut-not-met", f"{self.sentence}; write `clients: {needed}` in the workload", clients=needed)
         return Gap("cut-not-met", f"{self.sentence}; write `at: every side`")
 
     @property
@@ -71,8 +76,18 @@ def sides_of(run: Run, application: Application | None, *, judges_data: bool) ->
             sides = _of_application(run, cut, during, without_addons(application), judges_data)
         if sides is not None and not sides.unserved:
             return sides
-        first = first or (sides and replace(sides, are_chosen=all(o.site for o in during)))
+        first = first or (sides and _with_cause(sides, cut, during, of_pods=application is not None))
     return first
+
+
+def _with_cause(sides: Sides, cut: InjectedFault, operations: Sequence[Operation], *, of_pods: bool) -> Sides:
+    """Returns the sides with the reason why some had no clients, on which the remedy depends."""
+    unplaced = [o for o in _one_of_each_site(operations) if not o.site]
+    if of_pods and cut.action == "isolate":  # it deals out none of these clients, and `at` can put none beside a pod
+        return replace(sides, are_chosen=not unplaced or all(name.startswith(POD) for name in cut.targets))
+    dealt = Counter(workload_of(o) for o in unplaced if cut.place_of(o.client))
+    are_few = bool(dealt) and max(dealt.values()) < len(cut.groups)
+    return replace(sides, are_chosen=not unplaced, needed_clients=len(cut.groups) if are_few else 0)
 
 
 def place_of_clients(run: Run, operations: Iterable[Operation]) -> str:

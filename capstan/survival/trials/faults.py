@@ -345,6 +345,11 @@ class Fault:
     progress: str = ""
 
     @property
+    def parts_pods(self) -> bool:
+        """Whether it is a partition between pods, which leaves all machines out."""
+        return self.entries is _away
+
+    @property
     def strikes_nodes(self) -> bool:
         return self.aim in ("nodes", "zones")
 

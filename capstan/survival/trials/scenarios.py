@@ -109,7 +109,7 @@ def trial_of(setup: Setup, fault: str, refs: Sequence[Ref], suffix: str = "") ->
     aim = "" if kind.aim == "all" else application.distinct_name_of(refs[0]).replace(":", "-")
     name = "-".join(filter(None, (fault, aim))) + suffix
     moment = moment_of(setup, fault, refs)
-    clients = [*_clients_of(course), *_judge(setup)]
+    clients = [*_clients_of(course), *_judge(setup, bridges=kind.parts_pods)]
     # Under other faults they fare as the others do. Only a rollout ends their pod whatever the seed.
     if kind.replaces_pods and (setup.is_real or kind.progress == "rollout"):
         clients += _keeping_clients(course)
@@ -152,14 +152,16 @@ def _keeping_clients(course: Course) -> Iterator[dict[str, Any]]:
         yield clients
 
 
-def _judge(setup: Setup) -> list[dict[str, Any]]:
+def _judge(setup: Setup, *, bridges: bool = False) -> list[dict[str, Any]]:
+    """A judge that `bridges` a cut between pods reaches both sides, since it may ask Services of both."""
     judge = setup.options.judge
     if judge is None:
         return []
     options = {"command": list(judge.command), "folder": judge.folder}
-    return [
-        {"type": COMMAND, "name": JUDGE, "clients": 1, "timeout": format_duration(judge.within), "options": options}
-    ]
+    client = {"type": COMMAND, "name": JUDGE, "clients": 1, "timeout": format_duration(judge.within)}
+    if bridges and not setup.application.objects("NetworkPolicy"):  # policies let only clients from outside in
+        client["at"] = "master-0"
+    return [client | {"options": options}]
 
 
 def moment_of(setup: Setup, fault: str, workloads: Sequence[Ref]) -> str:

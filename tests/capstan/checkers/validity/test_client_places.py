@@ -209,6 +209,17 @@ def test_clients_without_at_still_find_wrong_data(workload, check, engine):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("fault", ["master-0 | rest", "store-0 | store-1, store-2"])
+def test_too_few_clients_for_the_sides_are_unknown_until_there_are_as_many_as_the_gap_says(fault):
+    def verdict_with(clients):
+        return verdict_of(store(cut(fault, 2), f"clients: {clients}", SOME))
+
+    (gap,) = verdict_with(1).gaps
+    assert (gap.key, gap.facts["clients"]) == ("cut-not-met", "2")
+    assert verdict_with(gap.facts["clients"]).outcome == "holds"
+
+
+@pytest.mark.slow
 def test_only_a_client_that_reaches_both_sides_misses_its_own_writes():
     dealt, bridging = (
         play(load(store(cut("store-0 | store-1, store-2", 2), f"reads: serializable, {at}", "read-your-writes")), 0)[1]
