@@ -125,7 +125,7 @@ def _against_limits(figures: Mapping[str, float], options: Options) -> Finding:
     limits = [(count, most, "messages"), (size, most_bytes, "bytes")]
     limits = [(value, limit, noun) for value, limit, noun in limits if limit is not None]
     if not limits:
-        return Finding(NAME, "unknown", f"{summary}; no limit is set")
+        return Finding(NAME, "unknown", f"{summary}; no limit is set, so give `atMost` or `bytes`")
     exceeded = [(value, limit, noun) for value, limit, noun in limits if value > limit]
     allowed = " and ".join(f"{_number(limit, value)} {noun}" for value, limit, noun in exceeded or limits)
     if exceeded:

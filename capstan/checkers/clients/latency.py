@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 
 from capstan.checkers.checker import Check, Finding, Needs, nothing_to_check
 from capstan.checkers.clients.availability import CLIENT_OPTIONS, describe_requests, of_these_clients
-from capstan.checkers.clients.requests import interrupted, matching_operations, requests_of
+from capstan.checkers.clients.requests import Request, interrupted, matching_operations, requests_of
 from capstan.checkers.fault_windows import counted_windows, in_any_window
 from capstan.checkers.numbers import apart
 from capstan.checkers.options import Option, Options
@@ -41,18 +41,26 @@ def _check_latency(run: Run, options: Options) -> Finding:
     else:
         summary += f"is {apart(1000 * value, 1000 * (value if most is None else most))} ms"
     if most is None:
-        return Finding("latency", "unknown", f"{summary}; no limit is set", len(took), figures=figures)
+        return Finding(
+            "latency", "unknown", f"{summary}; no limit is set, so give `atMost`", len(took), figures=figures
+        )
     if value <= most:
         summary += f"; at most {apart(1000 * most, 1000 * value)} ms is allowed"
         return Finding("latency", "ok", summary, len(took), figures=figures)
+    slowest = _slowest([*lost[:2], *answered])
+    summary += f", more than {apart(1000 * most, 1000 * value)} ms" if value < math.inf else ""
+    return Finding("latency", "violated", summary, len(took), [*slowest.values()], {"operations": [*slowest]}, figures)
+
+
+def _slowest(requests: Sequence[Request]) -> dict[int, str]:
+    """Returns a sentence for each of the first five operations, by its number."""
     slowest: dict[int, str] = {}
-    for r in (*lost[:2], *answered):
+    for r in requests:
         if len(slowest) == 5:
             break
         waited = f"{1000 * r.latency:.1f} ms" if r.outcome == "ok" else "no answer"
         slowest.setdefault(r.number, f"{waited}: the {r.operation.sentence()}")
-    summary += f", more than {apart(1000 * most, 1000 * value)} ms" if value < math.inf else ""
-    return Finding("latency", "violated", summary, len(took), [*slowest.values()], {"operations": [*slowest]}, figures)
+    return slowest
 
 
 CHECKS: Mapping[str, Check] = {

@@ -131,7 +131,14 @@ def _judge_staleness(run: Run, counted: Sequence[ReadStaleness], options: Option
     seconds = apart(worst.seconds, options["atMost"] or 0.0, digits=3)
     summary = f"{percent(stale, options['share'])} of {len(counted)} reads were stale, by up to {seconds} s"
     if all(limit is None for limit in limits):
-        return Finding("staleness", "unknown", f"{summary}; no limit is set", len(counted), sentences, figures=figures)
+        return Finding(
+            "staleness",
+            "unknown",
+            f"{summary}; no limit is set, so give `atMost`",
+            len(counted),
+            sentences,
+            figures=figures,
+        )
     late = options["atMost"] is not None and figures["oldest"] > options["atMost"]
     behind = options["versions"] is not None and figures["mostVersions"] > options["versions"]
     often = options["share"] is not None and stale > options["share"]

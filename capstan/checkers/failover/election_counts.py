@@ -120,7 +120,7 @@ def _against_limits(role: str, figures: Mapping[str, float], options: Options) -
             NAME, "unknown", f"{role}: this run has no record of `{lacking[0]}`, so leave out that limit; {listed}"
         )
     if not limits:
-        return Finding(NAME, "unknown", f"{role}: {listed}; no limit is set")
+        return Finding(NAME, "unknown", f"{role}: {listed}; no limit is set, so give one such as `terms`")
     return Finding(NAME, "ok", f"{role}: {listed}")
 
 

@@ -78,15 +78,19 @@ def of_answers(run: Run, asking_pods: Sequence[str], applications: Sequence[Appl
 def of_data(run: Run, checks: Sequence[Check]) -> Iterator[Detail]:
     """Yields the workloads of own clients whose data no check judges, or whose losses all of them would miss."""
     own, needs = run.meta.own_clients, [check.needs for check in checks if not check.needs.requests]
-    took_data = any(fault.did("wiped", "damaged") or any(v.bytes for v in fault.losses or ()) for fault in run.strikes)
     for name in dict.fromkeys(workload_of(o) for o in run.operations if o.workload in own and is_acknowledged_write(o)):
         reading = [each for each in needs if each.any_workload or own[name] in each.clients]
         if not reading:
             yield Detail("data-unjudged", f"no check judges the data of {name}")
-        elif took_data and not any(each.any_workload or each.sees_losses for each in reading):
-            yield Detail("losses-unjudged", f"no check looks for lost writes of {name}")
+        elif _has_taken_data(run) and not any(each.any_workload or each.sees_losses for each in reading):
+            yield _losses_unjudged(name)
     for sweep in (each for each in sweeps_in(run.finals) if not each.sees_losses):
-        yield from (
-            Detail("losses-unjudged", f"no check looks for lost writes of {name}")
-            for name in sweep.may_lose or sweep.workloads
-        )
+        yield from map(_losses_unjudged, sweep.may_lose or sweep.workloads)
+
+
+def _losses_unjudged(workload: str) -> Detail:
+    return Detail("losses-unjudged", f"no check looks for lost writes of {workload}")
+
+
+def _has_taken_data(run: Run) -> bool:
+    return any(fault.did("wiped", "damaged") or any(v.bytes for v in fault.losses or ()) for fault in run.strikes)

@@ -433,7 +433,13 @@ class Grounds:
             return remedy
         if fault.healed_at_once:
             return fairness.HEALED_AT_ONCE
-        return "correct this entry" if fault.error else "aim it at what is in use, or let it last longer"
+        if fault.error:
+            return "correct this entry"
+        return (
+            "aim it at what is in use, or let it last longer"
+            if fault.links and not fault.effect
+            else "correct its target"
+        )
 
     @cached_property
     def mechanisms(self) -> Mechanisms:

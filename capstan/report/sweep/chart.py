@@ -314,13 +314,16 @@ class _Charter:
         yield from self._without_place(panels)
         yield from self._outside(panels)
         yield from _cut_bars(panels)
-        if not plot.y.is_shared:
+        yield from self._scales(panels)
+        if left_out := len(data.measures_of(plot)) - len(self._measures):
+            yield f"There was no room for {counted(left_out, 'further measure')}."
+
+    def _scales(self, panels: Sequence[Panel]) -> Iterator[str]:
+        if not self._plot.y.is_shared:
             yield "Each panel has its own scale on the y axis."
         for letter, rulers in (("x", [panel.x for panel in panels]), ("y", [panel.y for panel in panels])):
             if any(ruler.linear_below for ruler in rulers):
                 yield f"The {letter} axis is linear next to 0, because it has values that are not above 0."
-        if left_out := len(data.measures_of(plot)) - len(self._measures):
-            yield f"There was no room for {counted(left_out, 'further measure')}."
 
     def _lacking(self, spreads: Sequence[tuple[str, Spread]]) -> Iterator[str]:
         found = []

@@ -48,7 +48,7 @@ def test_a_simulated_run_has_one_contact_for_all_its_requests(played):
 def test_a_remark_is_no_condition_of_the_steady_state(played):
     assert [each.role for each in played[0].moments] == ["steady", "", "change", "await", "steady again"]
     assert played[0].moments[2].objects == (("Pod", "default/web"),)
-    assert played[1].results[1].finding.summary == "2 conditions held"
+    assert played[1].results[1].finding.looked_at == 2
 
 
 def test_a_fault_that_is_healed_at_once_is_no_ground_for_an_ok(played):
@@ -173,7 +173,7 @@ def test_an_address_leads_to_no_pod_once_that_has_lost_it():
 @pytest.mark.parametrize(
     ("entry", "missing"),
     [
-        ("clockJump: {targets: workers, by: 2h}", "strength"),
+        ("clockJump: {targets: workers, by: 2h}", "weak-fault"),
         ("pause: scheduler-0", ""),
     ],
 )

@@ -107,7 +107,7 @@ def test_a_misspelt_label_beside_another_fault_is_not_green(checks):
     misspelt = "delete: {kind: Pod, labels: app=ngnix, amount: one}"
     _, verdict = play(NGINX, "{isolate: worker-0, for: 1s}", misspelt, checks=checks)
     assert verdict.outcome == "unknown"
-    assert verdict.reason.endswith("nothing to hit: namespace default has no pods with app=ngnix")
+    assert verdict.reason.endswith("nothing to hit: namespace default has no pods with app=ngnix; correct its target")
 
 
 def test_killed_pods_are_the_evidence_of_a_delete():
