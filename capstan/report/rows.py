@@ -122,6 +122,9 @@ def _change(event: ObjectEvent, cluster: str) -> _Cells:
         about = obj.get("involvedObject") or {}
         subject = "/".join(filter(None, map(about.get, ("kind", "namespace", "name"))))
         facts |= {"object": subject, "type": obj.get("type", ""), "count": obj.get("count", 1)}
+    elif event.kind == "EndpointSlice":
+        ready = (each for each in obj.get("endpoints") or () if each.get("conditions", {}).get("ready"))
+        facts["readyPods"] = [uid for each in ready if (uid := (each.get("targetRef") or {}).get("uid"))]
     elif event.kind == "Lease":
         facts["holder"] = (obj.get("spec") or {}).get("holderIdentity") or ""
     name = meta.key_of(obj)

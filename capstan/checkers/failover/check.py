@@ -40,6 +40,7 @@ from capstan.checkers.failover.pod_outages import (
 )
 from capstan.checkers.failover.timeline import STEPS, FailoverStep, FailoverTimeline, Object
 from capstan.checkers.fault_windows import Window, fault_end, hitting, struck_by
+from capstan.checkers.kubernetes.manager_timers import ManagerTimers
 from capstan.checkers.object_checks import observer_events
 from capstan.checkers.options import Option, Options
 from capstan.checkers.reach import Reach
@@ -158,7 +159,7 @@ def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) 
         report.hosts += [old, *struck_by([fault])]
         head = f"{fault.name} at {since:.3f} s took away {old}, the leader of {role}"
         if after is None:
-            bound = leader_timeout(run, role, since) if within is None else within
+            bound = _election_due(run, role, fault, since, old) - since if within is None else within
             _report_no_election(head, report, is_late=_watched_after(run, since) > bound)
             report.open_until.append(since + bound)
             continue
@@ -179,6 +180,17 @@ def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) 
         report.add(f"{sentence} (expected: an election within {within:g} s)" if is_late else sentence, is_late)
         if after[0] > healed > since + leader_timeout(run, role, since):  # the faults have kept it from its time
             report.undecided.append(sentence)
+
+
+def _election_due(run: Run, role: str, fault: InjectedFault, since: float, old: str) -> float:
+    """While faults leave no host that could win, as when the only master is off, the timeout has not begun to run."""
+    timeout = leader_timeout(run, role, since)
+    others = (each for each in hitting(run) if each is not fault and not each.did("cut", "cordoned", *NOT_RUNNING))
+    is_replaceable = all(loss.is_replaceable for loss in losses_of_leader(run, fault, old, role))
+    if is_replaceable and disturbed_from(run, since, others) > since + timeout:
+        return since + timeout
+    overcome = ManagerTimers(run, slack=0.0).known_by(since)
+    return (overcome if overcome < math.inf else since) + timeout
 
 
 def _report_no_election(head: str, report: _FailoverReport, *, is_late: bool) -> None:
@@ -415,6 +427,8 @@ def _check_steps(
                 within if step is steps[-1] else math.inf,
                 f" (expected: within {within:.1f} s)",
             )
+        if step.name in STEPS[STEPS.index("recreated") :] and _waits_for_node(case):
+            expected += ", as a StatefulSet waits until the node has confirmed the end of the old pod"
         if step.seconds is not None:
             is_wrong = not earliest - 0.5 <= step.seconds <= latest
             report.add(f"{head} {step.seconds:.3f} s after {origin}{expected}: {step.what}", is_wrong)
@@ -423,6 +437,12 @@ def _check_steps(
         report.add(f"{head} was not seen in the {watched:.1f} s after {origin}{expected}", is_late)
         if step is steps[-1] and not is_late:
             report.wait_for(case.origin + latest)
+
+
+def _waits_for_node(case: _NodeCase) -> bool:
+    owners = ((meta.controller_of(pod) or {}).get("kind") for pod in case.timeline.to_move.values())
+    recreated, _ = case.timeline.seen.get("recreated", (math.inf, ""))
+    return "StatefulSet" in owners and "evicted" in case.timeline.seen and recreated >= case.loss.until
 
 
 def _record_node_outage(

@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from capstan.checkers.kubernetes.node_taints import tolerated_seconds
-from cluster.api.meta import condition, deleting, labels_of, name_of, parse_time, uid_of
+from capstan.checkers.kubernetes.node_taints import is_evicted_by_taint, tolerated_seconds
+from cluster.api.meta import condition, controller_of, deleting, labels_of, name_of, parse_time, uid_of
 from cluster.api.views import pod_node, pod_ready, pod_terminal, taints, tolerations
 from cluster.config.spec import Timing
 
@@ -46,6 +46,12 @@ def loss_taint(node: Object) -> str:
     """Returns the key of the NoExecute taint that the node has for being lost, if any."""
     keys = (taint["key"] for taint in taints(node) if taint.get("effect") == "NoExecute")
     return next((key for key in keys if key in (_NOT_READY, _UNREACHABLE)), "")
+
+
+def _line_of(pod: Object) -> tuple[str, str]:
+    """Returns what a pod has in common with its replacement: the controller, and in a StatefulSet the name too."""
+    owner = controller_of(pod) or {}
+    return owner.get("uid", ""), name_of(pod) if owner.get("kind") == "StatefulSet" else ""
 
 
 def starting_seconds(timing: Timing) -> float:
@@ -113,6 +119,9 @@ class FailoverTimeline:
     """Pod address to uid, of the victims and their replacements."""
     _reached: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
     """The uids of the pods that have made each step."""
+    _evicted: set[str] = field(default_factory=set)
+    _unreplaced: dict[tuple[str, str], list[bool]] = field(default_factory=lambda: defaultdict(list))
+    """For the evicted pods of all nodes that wait for a replacement, in order, whether each is another node's."""
     to_move: dict[str, Object] = field(default_factory=dict)
     """The victims by uid, without those that were deleted before the loss was detected, by a rollout for example."""
     new_nodes: set[str] = field(default_factory=set)
@@ -124,6 +133,8 @@ class FailoverTimeline:
         """`pods`: all of the workload before the fault."""
         for pod in pods:
             self._known[uid_of(pod)] = name_of(pod)
+            if deleting(pod) or pod_terminal(pod):
+                self._evicted.add(uid_of(pod))
             if pod_node(pod) == self.node and not deleting(pod) and not pod_terminal(pod):
                 self.to_move[uid_of(pod)] = pod
                 self.victims[uid_of(pod)] = name_of(pod)
@@ -172,10 +183,11 @@ class FailoverTimeline:
                 self._reach("evicted", uid, now, name_of(pod))
             elif (deleting(pod) or type == "DELETED") and uid not in self._reached["evicted"]:
                 del self.to_move[uid]
+        is_foreign = self._replaces_pod_of_other_node(pod)
         if uid in self._known:
             return
-        if "evicted" not in self.seen:
-            self._known[uid] = name_of(pod)  # created by a rollout or by scaling
+        if is_foreign or "evicted" not in self.seen:  # or it was created by a rollout or by scaling
+            self._known[uid] = name_of(pod)
             return
         self._reach("recreated", uid, now, name_of(pod))
         if pod_node(pod):
@@ -187,6 +199,17 @@ class FailoverTimeline:
             self._addresses[address] = uid
         if pod_ready(pod):
             self._reach("running", uid, now, name_of(pod))
+
+    def _replaces_pod_of_other_node(self, pod: Object) -> bool:
+        """Pairs new pods with evicted ones in their order, so that one new pod cannot stand for those of two nodes."""
+        uid, waiting = uid_of(pod), self._unreplaced[_line_of(pod)]
+        if uid not in self._known and uid not in self._reached["recreated"]:
+            return bool(waiting) and waiting.pop(0)
+        is_evicted = (deleting(pod) and is_evicted_by_taint(pod)) or (self.is_announced and pod_terminal(pod))
+        if (is_evicted or uid in self._reached["evicted"]) and uid not in self._evicted:
+            self._evicted.add(uid)
+            waiting.append(uid not in self._reached["evicted"] | self._reached["recreated"])
+        return False
 
     def _slice(self, item: Object, now: float) -> None:
         ready = [a for e in item.get("endpoints") or [] if e.get("conditions", {}).get("ready") for a in e["addresses"]]

@@ -13,7 +13,8 @@ from dataclasses import dataclass
 
 from capstan.checkers.checker import Check, Finding, Needs
 from capstan.checkers.failover.lost_hosts import api_outages, timing_of
-from capstan.checkers.fault_windows import Window, fault_end, without_gaps
+from capstan.checkers.fault_windows import Window, fault_end, machine_of, without_gaps
+from capstan.checkers.kubernetes.impaired_nodes import hindrances
 from capstan.checkers.object_checks import (
     Object,
     ObjectCache,
@@ -129,17 +130,20 @@ def _all_connected(run: Run, reconnect: float | None) -> float:
     return max(ends, default=0.0)
 
 
-def connected_windows(run: Run, reconnect: float | None) -> dict[str, list[Window]]:
-    """Returns the same windows without the outages of the API, and without the time in which a node's components open
-    their watches again. A node's first window follows no outage. None stands for a watch's longest back-off."""
+def connected_windows(run: Run, reconnect: float | None, component: str = "kubelet") -> dict[str, list[Window]]:
+    """Returns the same windows without the times in which faults kept this component of a node from the API, and in
+    which it opens its watches again. A node's first window follows no outage. None stands for the longest back-off."""
     if reconnect is None:
         reconnect = longest_reconnect(run)
     # A restarted apiserver answers the resumed watch with Expired, and a second back-off comes before the list.
     outages = [(since, until + 2 * reconnect) for since, until in api_outages(run)]
+    own: dict[str, list[Window]] = {}
+    for host, windows in hindrances(run, component).items():
+        own[machine_of(run, host)] = [(since, until + reconnect) for since, until in windows]
     connected = {}
     for node, ready in kubelet_ready_windows(run).items():
         windows = [*ready[:1], *((since + reconnect, until) for since, until in ready[1:])]
-        connected[node] = without_gaps(windows, outages)
+        connected[node] = without_gaps(windows, outages + own.get(node, []))
     return connected
 
 

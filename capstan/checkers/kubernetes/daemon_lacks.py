@@ -9,9 +9,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import reduce
 from typing import NamedTuple
 
-from capstan.checkers.fault_windows import Window, machine_of, merge_windows, without_gaps
+from capstan.checkers.fault_windows import Window, fault_end, in_any_window, machine_of, merge_windows, without_gaps
 from capstan.checkers.kubernetes.containers import ContainerRun, container_runs
-from capstan.checkers.object_checks import Object, observer_events
+from capstan.checkers.object_checks import Object, journal_events, observer_events
 from capstan.history.run import ObjectEvent, Run
 from cluster.api import meta, views
 from cluster.faults.rules import POD
@@ -61,6 +61,11 @@ def _machines_off(run: Run) -> dict[str, list[Window]]:
         for effect in fault.effects_of("containers ended", "shut down", "removed"):
             for machine in {machine_of(run, name) for name in effect.targets}:
                 found[machine].append((effect.since, effect.until))
+    # A `leave` has no effects if it could not delete the Node, although it has removed the machine before that.
+    failed = [(fault.since, fault_end(fault, run)) for fault in run.strikes if fault.error and fault.action == "leave"]
+    for time, host, _, _ in journal_events(run, "crash") if failed else ():
+        if host.startswith("kubelet-") and in_any_window(time, failed):
+            found[machine_of(run, host)].append((time, math.inf))
     return found
 
 

@@ -1,4 +1,4 @@
-"""EndpointSlices: a ready endpoint is a ready pod on a node that is Ready."""
+"""EndpointSlices: a ready endpoint is a ready pod on a node that is not lost."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
@@ -52,14 +52,15 @@ def _turns_ready(pod: Object, objects: ObjectCache) -> bool:
     return before is not None and not views.pod_ready(before) and views.pod_ready(pod)
 
 
-def _is_on_unready_node(pod: Object, objects: ObjectCache) -> bool:
+def _is_on_lost_node(pod: Object, objects: ObjectCache) -> bool:
+    """A node that calls itself not ready is not lost. Its kubelet still says which of its pods are ready."""
     node = objects.by_kind("Node").get(views.pod_node(pod))
-    return node is None or not views.node_ready(node)
+    return node is None or (meta.condition(node, "Ready") or {}).get("status") not in ("True", "False")
 
 
 def _update_unfit(objects: ObjectCache, unfit: _UnfitEndpoints, now: float) -> None:
     pods = {meta.uid_of(pod): pod for pod in objects.by_kind("Pod").values()}
-    unfit.revived = {uid for uid in unfit.revived & pods.keys() if _is_on_unready_node(pods[uid], objects)}
+    unfit.revived = {uid for uid in unfit.revived & pods.keys() if _is_on_lost_node(pods[uid], objects)}
     found = {}
     for endpoint, address in _ready_endpoints(objects):
         reason, nodes = _unfit_reason(pods.get(endpoint[1]), objects, unfit.revived)
@@ -81,7 +82,7 @@ def _unfit_reason(pod: Object | None, objects: ObjectCache, revived: set[str]) -
         return "the pod does not exist", ()
     if meta.deleting(pod) or not views.pod_ready(pod):
         return f"pod {meta.key_of(pod)} is not ready", ()
-    if _is_on_unready_node(pod, objects) and meta.uid_of(pod) not in revived:
+    if _is_on_lost_node(pod, objects) and meta.uid_of(pod) not in revived:
         return f"pod {meta.key_of(pod)} is on {views.pod_node(pod)}, which is not Ready", [views.pod_node(pod)]
     return "", ()
 

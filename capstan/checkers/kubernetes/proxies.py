@@ -93,8 +93,8 @@ class _ProxyState:
 
 def check_proxy_routes(run: Run, options: Options) -> Finding:
     """Kubernetes, "Virtual IPs and Service Proxies": new connections go to ready endpoints. Only the time in which the
-    proxy's node is Ready, its kubelet runs, the API serves and a controller manager works counts."""
-    violations, connected = ViolationCollector("proxies-follow"), connected_windows(run, options["reconnect"])
+    proxy's node is Ready, its kubelet runs, it reaches the API and a controller manager works counts."""
+    violations, connected = ViolationCollector("proxies-follow"), connected_windows(run, options["reconnect"], "proxy")
     outages = manager_outages(run)
     by_proxy = {host: without_gaps(connected.get(machine, []), outages) for host, machine in run.meta.machines.items()}
     state = _ProxyState(options["within"], violations, by_proxy)

@@ -137,6 +137,14 @@ def test_no_leader_is_demanded_while_any_faults_leave_no_majority(strikes: list[
     assert run_check("failover", run(records=FAILOVER[:1], strikes=strikes)).outcome == expected
 
 
+@pytest.mark.parametrize(
+    ("killed", "seconds", "expected"), [((A,), 20, "violated"), ((A, B), 20, "unknown"), ((A, B), 2000, "violated")]
+)
+def test_the_time_for_an_election_begins_when_one_is_possible(killed: Any, seconds: float, expected: str) -> None:
+    case = run(seconds, records=FAILOVER[:1], strikes=[strike("kill", 2, 19, *killed)])
+    assert run_check("failover", case).outcome == expected
+
+
 @pytest.mark.parametrize("action", ["kill", "isolate"])
 @pytest.mark.parametrize(("away", "expected"), [((B,), "violated"), ((A,), "unknown"), ((B, "store-2"), "unknown")])
 def test_no_eviction_is_demanded_while_other_faults_stop_the_api(action: str, away: Any, expected: str) -> None:

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from capstan.history.run import Run
-from tests.capstan.checkers.runs import node, note, obj, pod, run, run_check, seen, strike, with_meta
+from tests.capstan.checkers.runs import node, note, obj, pod, run, run_alone, run_check, seen, strike, with_meta
 
 GOING = "2026-01-01T00:00:00Z"
 CONTROLLER: dict[str, Any] = {"controller": True, "blockOwnerDeletion": True}
@@ -545,6 +545,43 @@ def test_watches_back_off_twice_after_all_apiservers_were_away(name, killed, rec
     fault = strike("kill", 2, 3, *(f"apiserver-{number}" for number in range(killed)))
     case = replace(WRONG[name][0], strikes=(fault,))
     assert run_check(name, case, reconnect=reconnect).outcome == outcome
+
+
+@pytest.mark.parametrize("name", ["ended-with-their-pods", "deleted-pods-end", "ready-again", "proxies-follow"])
+@pytest.mark.parametrize(("cut_off", "outcome"), [("worker-1", "ok"), ("worker-2", "violated")])
+def test_a_node_that_is_cut_off_is_not_blamed_while_it_is_still_ready(name, cut_off, outcome):
+    case = replace(WRONG[name][0], strikes=(strike("isolate", 2, 19, cut_off),))
+    assert run_alone(name, case, reconnect=0).outcome == outcome
+
+
+def test_a_new_image_begins_a_new_back_off():
+    images = [{**pod("u", 2, uid="u"), "spec": {"containers": [{"name": "main", "image": each}]}} for each in "ab"]
+    case = replace(WRONG["crash-backoff"][0], events=(seen(0, "ADDED", images[0]), seen(3, "MODIFIED", images[1])))
+    assert run_alone("crash-backoff", case).outcome != "violated"
+    assert run_alone("crash-backoff", replace(case, events=case.events[:1])).outcome == "violated"
+
+
+def test_pods_that_their_replica_set_still_wanted_are_no_loss_of_a_rollout():
+    case = rolled("a", "b")
+    wanting = seen(1, "ADDED", {**case.events[1].object, "spec": {"replicas": 4}})
+    assert (
+        run_alone("rollout-available", replace(case, events=(case.events[0], wanting, *case.events[2:]))).outcome
+        == "ok"
+    )
+
+
+def test_a_stale_route_counts_although_its_node_is_lost_later():
+    case = WRONG["proxies-follow"][0]
+    lost = replace(case, events=(*case.events, seen(15, "MODIFIED", node("worker-1", 9, ready=False))))
+    assert run_alone("proxies-follow", lost).outcome == "violated"
+
+
+@pytest.mark.parametrize(("status", "outcome"), [("False", "ok"), ("Unknown", "violated")])
+def test_a_node_that_calls_itself_not_ready_keeps_its_ready_endpoints(status, outcome):
+    unready = {**node("worker-1", 8), "status": {"conditions": [{"type": "Ready", "status": status}]}}
+    listed = seen(3, "ADDED", {**SLICE, "endpoints": [TO_P]})
+    events = [WORKER, seen(1, "ADDED", running()), listed, seen(5, "MODIFIED", unready)]
+    assert run_check("no-dead-endpoints", run(events=events)).outcome == outcome
 
 
 def test_nodes_that_were_never_ready_do_not_count_for_evictions() -> None:

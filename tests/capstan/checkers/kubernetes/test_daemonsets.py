@@ -6,7 +6,7 @@ import pytest
 
 from capstan.history.run import ObjectEvent
 from tests.capstan.checkers.invariants import find_duplicate_daemon_pods
-from tests.capstan.checkers.runs import node, note, obj, pod, run, run_check, seen, strike
+from tests.capstan.checkers.runs import node, note, obj, pod, run, run_alone, run_check, seen, strike
 
 
 def agent_pod(name: str, node: str, revision: int, **status: str) -> dict[str, Any]:
@@ -179,3 +179,11 @@ def test_an_old_leaders_create_may_make_a_twin_that_is_then_deleted(boot: int, l
     first, twin = daemon_pod("a", 3, "worker-1"), daemon_pod("b", 4, "worker-1")
     events = [seen(0, "ADDED", AGENT), seen(2, "ADDED", first), seen(3, "ADDED", twin), seen(4, last, twin)]
     assert run_check("daemonset-coverage", run(events=events, records=records)).outcome == outcome
+
+
+@pytest.mark.parametrize(("action", "outcome"), [("leave", "ok"), ("cordon", "violated")])
+def test_a_machine_that_has_left_needs_no_pod_even_if_its_node_stays(action: str, outcome: str) -> None:
+    events = [*NODES, seen(1, "ADDED", daemon_pod("a", 3, "worker-1"))]
+    failed = strike(action, 2, 7, error="no answer from apiserver-0")
+    case = run(events=events, records=[note(2, "kubelet-2", "crash")], strikes=[failed])
+    assert run_alone("daemonset-coverage", case).outcome == outcome

@@ -22,7 +22,7 @@ def timed(seed):
     try:
         judged = judge(seed)
     except Exception:
-        judged = Judged(mistakes=[(ERROR, "", traceback.format_exc())])
+        judged = Judged(mistakes=[(ERROR, "", traceback.format_exc(limit=-2))])
     return judged, time.process_time() - began
 
 

@@ -1,7 +1,7 @@
 """Draws the manifests of a small application that is healthy on an undisturbed cluster."""
 
 LOST_NODE = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
-WEB, AGENT, DB = "web", "agent", "db"
+WEB, AGENT, DB, JOB = "web", "agent", "db", "task"
 
 
 def draw(random, toleration):
@@ -78,4 +78,4 @@ def _stateful_set(random, toleration):
 def _job(random):
     container = {"name": "task", "image": "busybox", "command": ["sleep", str(random.randint(2, 8))]}
     template = {"metadata": {"labels": {"app": "task"}}, "spec": {"restartPolicy": "Never", "containers": [container]}}
-    return _manifest("batch/v1", "Job", "task", completions=2, ttlSecondsAfterFinished=3, template=template)
+    return _manifest("batch/v1", "Job", JOB, completions=2, ttlSecondsAfterFinished=3, template=template)

@@ -137,6 +137,10 @@ def _clients(random, cluster):
 def _timeline(random, cluster, timing):
     """The faults last from a moment up to twice the time after which the pods of a lost node are evicted."""
     evicted = sum(count * timers.value_of(timing, name) for name, count in timers.NODE_EVICTED.items())
+    if random.random() < 0.3:
+        return [
+            _loss(random, cluster) | {"at": round(random.uniform(0.1, 0.5) * evicted, 2), "for": round(2.5 * evicted)}
+        ]
     entries, at = [], evicted / 10
     for _ in range(random.choice([1, 1, 2, 3])):
         at += random.uniform(0, evicted / 2)
@@ -146,6 +150,19 @@ def _timeline(random, cluster, timing):
             entry["for"] = round(evicted * random.choice([random.uniform(0.05, 0.5), random.uniform(1, 2)]), 2)
         entries.append(entry)
     return entries
+
+
+def _loss(random, cluster):
+    """Takes away a worker, two of them or a zone. Users try that most, and other faults seldom lead to an eviction."""
+    workers = [f"worker-{number}" for number in range(cluster["workers"])]
+    zone = [f"zone:{random.choice(cluster['zones'])}"]
+    lost = random.choice([random.sample(workers, 1), random.sample(workers, 2), zone, zone])
+    ways = [
+        {"poweroff": {"targets": lost}},
+        {"isolate": {"targets": lost}},
+        {"partition": {"between": [lost, ["rest"]]}},
+    ]
+    return random.choice(ways if lost != ["zone:a"] or cluster["zones"] != ["a"] else ways[:1]) | {"mayMiss": True}
 
 
 def _fault(random, cluster):

@@ -32,6 +32,25 @@ def refused_request(stage, tables, place):
     _, share = next(naive_requests.answered_share(tables))
     for run in _with_request(stage, tables, place, outcome="fail", end=place.start(0), error="Refused"):
         yield {"atLeast": share - 1e-9}, run
+    yield from _silence(stage, tables, place)
+
+
+def _silence(stage, tables, place):
+    """All requests of one site get no answer for a while. Those of the other sites still do."""
+    since = place.start(SLOW + 3)
+
+    def is_lost(operation):
+        return operation.site == place.machine and since <= operation.start < since + SLOW + 3
+
+    # The cut itself silences a site for a while, so the plant has clients of its own.
+    rows = (row for row in tables.operations if row["workload"] == "http" and row["outcome"] == "ok")
+    sample, extra = stage.operations[next(rows)["index"]], []
+    for site in ("worker-0", "worker-1"):
+        for time in (second + since % 1 for second in range(math.floor(stage.meta.seconds - since % 1) + 1)):
+            one = replace(sample, workload="planted", client=site, site=site, start=time, end=time, turns=None)
+            extra.append(replace(one, outcome="fail", error="Refused") if is_lost(one) else one)
+    operations = tuple(sorted([*stage.operations, *extra], key=attrgetter("start")))
+    yield {"workload": "planted", "within": SLOW}, replace(stage, operations=operations)
 
 
 def lost_request(stage, tables, place):

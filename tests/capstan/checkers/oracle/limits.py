@@ -4,7 +4,7 @@ import math
 from typing import NamedTuple
 
 from capstan.checkers.registry import CHECKS, ManualCheckRequest, judge_history
-from tests.capstan.checkers.oracle import naive_cluster, naive_requests
+from tests.capstan.checkers.oracle import naive_cluster, naive_objects, naive_requests
 
 NUMBERS = ("duration", "share", "bytes", "number", "integer")
 MARGIN = 1e-5
@@ -30,6 +30,11 @@ NAIVE = {
     ("elections", "longest"): naive_cluster.longest_without_leader,
     ("failover", "within"): naive_cluster.failover,
     ("daemonset-coverage", "within"): naive_cluster.longest_without_agent,
+    ("no-dead-endpoints", "within"): naive_objects.longest_dead_endpoint,
+    ("evicted-by-the-rules", "within"): naive_objects.latest_eviction,
+    ("deleted-pods-end", "within"): naive_objects.latest_removal,
+    ("ended-with-their-pods", "within"): naive_objects.longest_orphan,
+    ("finished-jobs-expire", "within"): naive_objects.latest_expiry,
 }
 """Each function yields other options of the check, and the value that it measures under them."""
 
@@ -52,17 +57,14 @@ WITHOUT_NAIVE = {
         *("replicas-over-clusters atLeast", "replicas-over-clusters atMost", "clusters-converge within"),
     ),
     "no seed draws a restore": ("forgotten-pods-stop within",),
-    "the tables lack what an object asks for: replicas, resources, tolerations, grace periods, a time to live": (
-        *("replicas-reached within", "scheduled-if-it-fits within", "evicted-by-the-rules within"),
-        *("deleted-pods-end within", "terminating-explained within", "finished-jobs-expire within"),
-        *("ended-with-their-pods within", "ready-again within"),
+    "it judges only what is still wrong at the end, and the unchanged cluster has mended everything by then": (
+        *("replicas-reached within", "terminating-explained within", "ready-again within"),
     ),
+    "the tables lack the resources and constraints by which a pod fits": ("scheduled-if-it-fits within",),
     "the tables lack finalizers, the uids of owners, and the status of Jobs and volumes": (
         *("garbage-collected within", "job-pods-counted-once within", "volumes-settle within"),
     ),
-    "the tables lack the addresses of endpoints, and what a proxy has programmed": (
-        *("no-dead-endpoints within", "proxies-follow within", "policies-follow within"),
-    ),
+    "the tables lack what a proxy has programmed": (*("proxies-follow within", "policies-follow within"),),
     "the tables lack the moment at which a removal is committed": ("removed-never-leads within",),
 }
 """The other options that are numbers, by the reason for which they have no naive computation."""

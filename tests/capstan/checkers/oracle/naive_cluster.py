@@ -11,7 +11,7 @@ MOST_MESSAGES = 4000
 """The table of messages costs more than the run itself, so it is made only for short journals."""
 
 
-def _longest(times, holds):
+def stretches(times, holds):
     """Returns the lengths of the stretches in which something holds, which can change only at these times."""
     lengths = [0.0]
     for since, until in pairwise(sorted(set(times))):
@@ -22,7 +22,7 @@ def _longest(times, holds):
     return lengths
 
 
-def _last(rows, time, **values):
+def last(rows, time, **values):
     """Returns the last row up to this time that has these values, or an empty one."""
     return next((row for row in reversed(rows) if row["time"] <= time and values.items() <= row.items()), {})
 
@@ -92,14 +92,14 @@ def _leaderless(tables):
             continue
 
         def has_none(time, rows=rows):
-            won = _last(rows, time, role="leader")
-            state = _last(hosts, time, name=won["host"])
+            won = last(rows, time, role="leader")
+            state = last(hosts, time, name=won["host"])
             ended = [row for row in hosts if row["name"] == won["host"] and won["time"] < row["time"] <= time]
             is_gone = state["event"] == "pause" or any(row["event"] in ("crash", "exit") for row in ended)
-            return is_gone or _last(rows, time, host=won["host"])["role"] != "leader"
+            return is_gone or last(rows, time, host=won["host"])["role"] != "leader"
 
         times = [since, tables.seconds, *(row["time"] for row in rows + hosts if row["time"] > since)]
-        yield options, _longest(times, has_none)
+        yield options, stretches(times, has_none)
 
 
 def _loses_majority(tables, hosts):
@@ -119,34 +119,36 @@ def longest_without_leader(tables):
 
 
 def failover(tables):
-    """Takes runs whose only fault has ended a leader, or a worker with pods of the Deployment."""
-    if len(tables.injected) != 1 or not tables.has_only("kill", "poweroff"):
+    """Takes runs with one fault, because the tables do not say which of several has caused what."""
+    if len(tables.faults) != 1 or not tables.has_only("kill", "poweroff", "isolate", "partition", "pause"):
         return
-    [fault] = tables.injected
-    yield from _of_leaders(tables, fault)
-    if fault["action"] == "poweroff":
-        yield from _of_pods(tables, fault)
+    for fault in tables.injected:
+        if fault["action"] in ("kill", "poweroff"):
+            yield from _of_leaders(tables, fault)
+        if "graceful" not in str(tables.document["timeline"]):
+            yield from _of_lost_pods(tables, fault)
 
 
 def _of_leaders(tables, fault):
     for role in ROLES:
         won = [row for row in tables.roles if row["election"] == role and row["role"] == "leader"]
         later = [row["time"] for row in won if fault["start"] < row["time"] < fault["end"]]
-        if later and _last(won, fault["start"])["host"] in fault["targets"].split():
+        if later and last(won, fault["start"])["host"] in fault["targets"].split():
             yield {"role": role}, later[0] - fault["start"]
 
 
-def _of_pods(tables, fault):
-    """The time from the last renewal of a lost node until the Service has all its endpoints again."""
+def _of_lost_pods(tables, fault):
+    """The longest time from the last renewal of a lost node until a successor of each of its pods is an endpoint."""
     pods = [row for row in tables.changes_of("Pod") if row["name"].startswith(f"default/{WEB}-")]
-    states = {row["name"]: row for row in pods if row["time"] <= fault["start"]}
-    lost = {row["machine"] for row in states.values()} & set(fault["targets"].split())
-    renewals = [_last(tables.events, fault["start"] + 0.01, name=f"kube-node-lease/{node}") for node in lost]
-    slices = [row for row in tables.changes_of("EndpointSlice") if row["name"].startswith(f"default/{WEB}-")]
-    during = [row for row in slices if fault["start"] < row["time"] < fault["end"]]
-    back = [new["time"] for old, new in pairwise(during) if old["ready"] < new["ready"] == len(states)]
-    if len(lost) == 1 and all(renewals) and back:
-        yield {"workload": WEB}, back[0] - renewals[0]["time"]
+    unready = {row["name"] for row in tables.changes_of("Node") if row["time"] > fault["start"] and not row["ready"]}
+    lost = {row["uid"] for row in pods if row["time"] <= fault["start"] and row["machine"] in unready}
+    evicted = {row["uid"]: row["machine"] for row in pods if row["state"] == "Terminating"}
+    successors = [row["uid"] for row in pods if row["event"] == "ADDED" and row["time"] > fault["start"]]
+    slices = tables.changes_of("EndpointSlice")
+    served = [min((row["time"] for row in slices if uid in row["readyPods"]), default=math.inf) for uid in successors]
+    renewals = [last(tables.events, fault["start"], name=f"kube-node-lease/{node}") for node in evicted.values()]
+    if lost and lost == set(evicted) and len(served) == len(lost) and all(renewals) and max(served) < math.inf:
+        yield {"workload": WEB}, max(time - row["time"] for time, row in zip(served, renewals, strict=True))
 
 
 # ── DaemonSets ──
@@ -155,7 +157,7 @@ def _of_pods(tables, fault):
 def longest_without_agent(tables):
     """The longest time in which a node was switched on, and no container of the agent ran there and was ready."""
     agent = tables.manifest(AGENT)
-    if not agent or any(map(_leaves_no_trace, tables.injected)):
+    if not agent or any(map(_leaves_no_trace, tables.faults)):
         return
     has_probe = "readinessProbe" in agent["spec"]["template"]["spec"]["containers"][0]
     pods, nodes = tables.changes_of("Pod"), tables.changes_of("Node")
@@ -170,7 +172,7 @@ def longest_without_agent(tables):
         def lacks(time, spans=works + off):
             return not any(begins <= time < ends for begins, ends in spans)
 
-        lengths += _longest([since, tables.seconds, *times], lacks)
+        lengths += stretches([since, tables.seconds, *times], lacks)
     yield {}, max(lengths)
 
 

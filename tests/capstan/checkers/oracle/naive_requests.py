@@ -31,6 +31,11 @@ def _selections(tables):
     for options in ({}, {"during": "aftermath"}, *narrowed):
         if found := requests(tables, **options):
             yield options, found
+    # Whether an answer that came after the fault counts depends on the other answers, so such runs have no measure.
+    for fault in tables.injected if len(tables.injected) == 1 else ():
+        found = [row for row in requests(tables) if fault["start"] <= row["due"] < fault["end"]]
+        if found and not any(fault["end"] <= row["answered"] < math.inf for row in found):
+            yield {"during": "fault"}, found
 
 
 def answered_share(tables):
@@ -39,11 +44,17 @@ def answered_share(tables):
 
 
 def longest_silence(tables):
-    """Only for clients on machines. A partition may part the others, and the tables do not have their places."""
+    """Clients wait together if they are at one site, and on one side of the run's only partition."""
+    cuts = [row for row in tables.injected if row["action"] in ("partition", "isolate")]
+    sides = {row["client"]: row["side"] for row in tables.operations if row["side"]}
     for workload in tables.document["workloads"]:
         found = requests(tables, workload["type"])
-        if found and "at" in workload and not any(row["site"] in _switched_off(tables) for row in found):
-            waits = [_next_answer(row, found) - row["due"] for row in found]
+        is_dealt = bool(cuts) and "at" not in workload
+        if is_dealt and (len(cuts) > 1 or not all(row["client"] in sides for row in found)):
+            continue
+        found = [{**row, "place": sides[row["client"]] if is_dealt else row["site"]} for row in found]
+        if found and not any(row["site"] in _switched_off(tables) for row in found):
+            waits = [_next_answer(row, found) - row["due"] for row in found if row["answered"] > row["due"]] or [0]
             if max(waits) < math.inf:
                 yield {"workload": workload["type"]}, max(waits)
 
@@ -54,7 +65,7 @@ def _switched_off(tables):
 
 
 def _next_answer(request, rows):
-    return min(row["answered"] for row in rows if row["site"] == request["site"] and row["answered"] > request["due"])
+    return min(row["answered"] for row in rows if row["place"] == request["place"] and row["answered"] > request["due"])
 
 
 def latency(tables):

@@ -7,6 +7,7 @@ from capstan.checkers.registry import CHECKS, ManualCheckRequest, evaluate, judg
 from cluster.api.meta import micro_timestamp
 from cluster.journal.records import notes
 from tests.capstan.checkers.kubernetes.test_checks import ended, started
+from tests.capstan.checkers.oracle import lost_nodes
 from tests.capstan.checkers.oracle.edits import EDITS
 from tests.capstan.checkers.oracle.grafts import grafted
 from tests.capstan.checkers.oracle.places import places_of
@@ -70,6 +71,9 @@ class Stage:
                 yield Plant(place.name, judge(self.run, request).outcome, finding.outcome, finding.summary)
 
     def _planted(self, check, place):
+        for options, case in lost_nodes.VIOLATING if check == "failover" else ():
+            request = ManualCheckRequest(check, options)
+            yield request, grafted(self.run, case, request, place), judge_history
         if check in EDITS:
             for options, edited in EDITS[check](self.run, self.tables, place):
                 yield ManualCheckRequest(check, options), edited, _as_in_a_verdict

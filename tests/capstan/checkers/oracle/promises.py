@@ -1,7 +1,18 @@
 """Asks every check that judges the cluster or the store about a run of the unchanged cluster."""
 
-from capstan.checkers.registry import CHECKS, ManualCheckRequest, evaluate
+import math
+
+from capstan.checkers.failover.lost_hosts import timing_of
+from capstan.checkers.failover.timeline import SLACK, STEPS
+from capstan.checkers.fault_windows import fault_end, without_gaps
+from capstan.checkers.kubernetes.daemon_lacks import daemon_set_uid, lacks
+from capstan.checkers.kubernetes.node_taints import is_evicted_by_taint
+from capstan.checkers.object_checks import observer_events
+from capstan.checkers.options import resolve
+from capstan.checkers.registry import CHECKS, ManualCheckRequest, evaluate, judge_history
 from capstan.scenario.cluster_options.skip_routine import CHECKS_OF_LEASES
+from cluster.api import meta, views
+from cluster.faults.rules import POD
 from tests.capstan.checkers.oracle.application import DB, WEB
 from tests.capstan.checkers.oracle.naive_cluster import ROLES
 
@@ -9,6 +20,8 @@ NOT_ASKED = {
     "it runs a function of the user": ("own", "invariant", "eventually"),
     "it judges the experiment, and a drawn fault may miss or outlast a drain": ("faults-hit", "drains-end"),
 }
+QUARANTINE_IN_PERIODS = 4
+"""The collector of pods notices a deleted node within one period, and acts in its first pass two periods later."""
 
 
 def requests(document):
@@ -29,6 +42,14 @@ def excuse_of(request, run):
     return next((each.__doc__ for each in EXCUSES if each(request, run)), None)
 
 
+def _holds(run, check, **options):
+    return judge_history(run, ManualCheckRequest(check, options)).outcome != "violated"
+
+
+def _limit(run, check):
+    return resolve(CHECKS[check].options, {}, check, run.meta)["within"]
+
+
 def _members(run):
     return {host for host in run.meta.machines if host.startswith("store-")}
 
@@ -39,4 +60,70 @@ def _lying_disks(request, run):
     return 2 * len(struck & _members(run)) > len(_members(run))
 
 
-EXCUSES = (_lying_disks,)
+def _deleted_node(request, run):
+    """No controller of Kubernetes reacts to a deleted Node until its pods are collected, so they stay endpoints."""
+    if request.check != "no-dead-endpoints" or not any(fault.action == "leave" for fault in run.strikes):
+        return False
+    gone = {meta.name_of(event.object) for event in observer_events(run, "Node") if event.type == "DELETED"}
+    hosts = set(judge_history(run, request).hosts)
+    collected = QUARANTINE_IN_PERIODS * timing_of(run).node_ttl_gc + _limit(run, request.check)
+    return bool(hosts) and hosts <= gone and _holds(run, request.check, within=collected)
+
+
+def _agent_held_down(request, run):
+    """No cluster has a working agent while a fault holds down its container, or during the back-off that follows."""
+    if request.check != "daemonset-coverage" or not _holds(run, request.check, within=run.meta.seconds):
+        return False
+    left = (part for lack in lacks(run) for part in without_gaps([(lack.since, lack.until)], _held(run, lack.node)))
+    return all(until - since <= _limit(run, request.check) for since, until in left)
+
+
+def _held(run, node):
+    pods = (event.object for event in observer_events(run, "Pod") if daemon_set_uid(event.object))
+    agents = {POD + meta.key_of(pod) for pod in pods if views.pod_node(pod) == node}
+    found = []
+    for fault in (fault for fault in run.strikes if agents.intersection(fault.targets)):
+        # A back-off doubles, so it is at most as long as all that came before it.
+        end, timing = fault_end(fault, run), timing_of(run)
+        backoff = min(end - fault.since + timing.crash_backoff_start, timing.crash_backoff_max)
+        found.append((fault.since, end + backoff * (fault.action != "pause")))
+    return found
+
+
+def _is_in_time_before(step, request, run):
+    """Returns whether this is a failover of pods whose steps before this one were all as predicted."""
+    if request.check != "failover" or "workload" not in request.options:
+        return False
+    finding = judge_history(run, request)
+    early = [name for name in STEPS[: STEPS.index(step)] if name in finding.predictions and name in finding.figures]
+    return all(finding.figures[name] <= finding.predictions[name][1] for name in early)
+
+
+def _changes_of_pods(request, run):
+    app = request.options["workload"].removeprefix("app=")
+    return [each for each in observer_events(run, "Pod") if meta.labels_of(each.object).get("app") == app]
+
+
+def _stateful_pod(request, run):
+    """Kubernetes evicts the pod of a StatefulSet in time, but replaces it only when its lost node is back."""
+    if request.options.get("workload") != f"app={DB}" or not _is_in_time_before("recreated", request, run):
+        return False
+    pods = _changes_of_pods(request, run)
+    evicted = {meta.uid_of(each.object): each.time for each in reversed(pods) if is_evicted_by_taint(each.object)}
+    gone = {meta.uid_of(each.object): each.time for each in pods if each.type == "DELETED"}
+    return any(gone.get(uid, math.inf) > time + SLACK for uid, time in evicted.items())
+
+
+def _no_node_left(request, run):
+    """No scheduler binds a replacement while every node is tainted, because it is lost or cordoned."""
+    if not _is_in_time_before("bound", request, run):
+        return False
+    for created in (each.time for each in _changes_of_pods(request, run) if each.type == "ADDED"):
+        nodes = {meta.name_of(each.object): each for each in observer_events(run, "Node") if each.time <= created}
+        is_after_fault = created > run.strikes[0].since
+        if is_after_fault and all(each.type == "DELETED" or views.taints(each.object) for each in nodes.values()):
+            return True
+    return False
+
+
+EXCUSES = (_lying_disks, _stateful_pod, _no_node_left, _deleted_node, _agent_held_down)

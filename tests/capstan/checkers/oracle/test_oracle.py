@@ -1,11 +1,13 @@
 """The checks agree with their oracle, and the oracle covers the registry and can itself fail."""
 
-from dataclasses import replace
+from dataclasses import asdict, replace
 
 import pytest
 
 from capstan.checkers.registry import CHECKS
-from tests.capstan.checkers.oracle import drawing, judge, limits, plants, promises
+from cluster.config.spec import PROFILES
+from tests.capstan.checkers.oracle import drawing, judge, limits, lost_nodes, plants, promises
+from tests.capstan.checkers.runs import run_alone, with_meta
 
 CHEAP = 5
 
@@ -44,6 +46,13 @@ def test_a_check_that_always_says_the_same_is_found_out(monkeypatch, check, outc
     wrong = replace(right, judge=lambda run, options: replace(right.judge(run, options), outcome=outcome), vary=None)
     monkeypatch.setitem(CHECKS, check, wrong)
     assert {mistake[:2] for mistake in judge.judge_run(CHEAP).mistakes} == {(sort, check)}
+
+
+@pytest.mark.parametrize("options", [{}, {"within": 5}])
+def test_the_lost_zone_of_the_plants_holds_if_all_is_in_time(options):
+    case = with_meta(lost_nodes.lost_zone(), timing=asdict(PROFILES["fast"]))
+    finding = run_alone("failover", case, workload=lost_nodes.WORKLOAD, **options)
+    assert (finding.outcome, finding.looked_at) == ("ok", 2)
 
 
 @pytest.mark.slow
