@@ -46,11 +46,13 @@ def main():
                     sep="\n",
                     flush=True,
                 )
-    print(f"{counts['answers']} answers, of which {counts['telling']} have or should have a root or a difference.")
-    for verdict in VERDICTS[:3]:
-        print(f"{verdict}: {counts[verdict]} ({counts[verdict] / max(1, counts['telling']):.1%} of those)")
-    print(f"outdated: {counts['outdated']} of all answers, in which {counts['claims']} claims were judged")
-    print(f"The replays have rejected {counts['rejected']} of {counts['swaps']} harmless roots.")
+    print(f"{counts['answers']} answers, with {counts['claims']} claims that could be judged.")
+    print(f"outdated: {counts['outdated']}")
+    if not given.no_replays:
+        print(f"{counts['telling']} answers have or should have a root or a difference.")
+        for verdict in VERDICTS[:3]:
+            print(f"{verdict}: {counts[verdict]} ({counts[verdict] / max(1, counts['telling']):.1%} of those)")
+        print(f"The replays have rejected {counts['rejected']} of {counts['swaps']} harmless roots.")
     print(f"{counts['error']} seeds have raised an error.")
 
 
