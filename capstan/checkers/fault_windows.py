@@ -58,7 +58,8 @@ def counted_windows(run: Run, during: str) -> list[Window]:
     if during == "aftermath":
         return merge_windows((fault.since, math.inf) for fault in run.strikes if not fault.error)
     chosen = partitions(run) if during == "partition" else [s for s in run.strikes if not s.error]
-    windows = ((s.since + s.installing, fault_end(s, run) - s.healing) for s in chosen)
+    # A lying disk is undone by a power cut, which is as much a part of the fault as the lie.
+    windows = ((s.since + s.installing, fault_end(s, run) - (0 if s.did("disk lying") else s.healing)) for s in chosen)
     return merge_windows((since, max(since, end)) for since, end in windows)
 
 

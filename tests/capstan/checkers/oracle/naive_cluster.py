@@ -125,7 +125,7 @@ def failover(tables):
     for fault in tables.injected:
         if fault["action"] in ("kill", "poweroff"):
             yield from _of_leaders(tables, fault)
-        if "graceful" not in str(tables.document["timeline"]):
+        if not tables.has_shutdown:
             yield from _of_lost_pods(tables, fault)
 
 

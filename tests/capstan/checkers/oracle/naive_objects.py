@@ -35,18 +35,20 @@ def _own_pods(tables):
 
 
 def longest_dead_endpoint(tables):
+    """An endpoint is dead if its pod is not ready, or if its node was lost since the pod last changed."""
     pods, nodes = _own_pods(tables), tables.changes_of("Node")
     slices = [row for row in tables.changes_of("EndpointSlice") if row["name"].startswith(f"default/{WEB}-")]
     times, lengths = [tables.seconds, *(row["time"] for row in pods + nodes + slices)], []
-    for uid in {uid for row in slices for uid in row["readyPods"]} if _spares_masters(tables) else ():
+    if not _spares_masters(tables) or tables.has_shutdown:
+        return
+    for uid in {uid for row in slices for uid in row["readyPods"]}:
 
         def is_dead(time, uid=uid):
             if uid not in last(slices, time).get("readyPods", ()):
                 return False
             pod = last(pods, time, uid=uid)
-            return not (
-                pod["ready"] and pod["state"] != "Terminating" and last(nodes, time, name=pod["machine"])["ready"]
-            )
+            was_ready, is_ready = (last(nodes, at, name=pod["machine"])["ready"] for at in (pod["time"], time))
+            return not pod["ready"] or pod["state"] == "Terminating" or (was_ready and not is_ready)
 
         lengths += stretches(times, is_dead)
     if lengths:
@@ -64,7 +66,7 @@ def latest_eviction(tables):
         tainted = [
             row["time"] for row in tables.changes_of("Node") if row["name"] == pod["machine"] and taint in row["taints"]
         ]
-        if tainted and "graceful" not in str(tables.document["timeline"]) and not pod["owner"].startswith("Job/"):
+        if tainted and not tables.has_shutdown and not pod["owner"].startswith("Job/"):
             own = [each for each in _template(tables, pod)["tolerations"] if each["key"] == LOST_NODE[1]]
             usual = tables.document["cluster"]["timers"]["default-toleration-seconds"]
             since = max(tainted[0], _first_times(pods, machine=pod["machine"])[uid])

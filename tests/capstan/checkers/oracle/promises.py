@@ -4,8 +4,10 @@ import math
 
 from capstan.checkers.failover.lost_hosts import timing_of
 from capstan.checkers.failover.timeline import SLACK, STEPS
-from capstan.checkers.fault_windows import fault_end, without_gaps
+from capstan.checkers.fault_windows import fault_end, in_any_window, machine_of, without_gaps
+from capstan.checkers.kubernetes.containers import connected_windows
 from capstan.checkers.kubernetes.daemon_lacks import daemon_set_uid, lacks
+from capstan.checkers.kubernetes.manager_timers import ManagerTimers
 from capstan.checkers.kubernetes.node_taints import is_evicted_by_taint
 from capstan.checkers.object_checks import observer_events
 from capstan.checkers.options import resolve
@@ -70,24 +72,43 @@ def _deleted_node(request, run):
     return bool(hosts) and hosts <= gone and _holds(run, request.check, within=collected)
 
 
-def _agent_held_down(request, run):
-    """No cluster has a working agent while a fault holds down its container, or during the back-off that follows."""
+def _agent_kept_away(request, run):
+    """An agent that the timeline has ended is not back while a fault holds it down, during the back-off that follows,
+    or while its kubelet and the control plane cannot work together."""
     if request.check != "daemonset-coverage" or not _holds(run, request.check, within=run.meta.seconds):
         return False
-    left = (part for lack in lacks(run) for part in without_gaps([(lack.since, lack.until)], _held(run, lack.node)))
-    return all(until - since <= _limit(run, request.check) for since, until in left)
+    limit, connected, timers = _limit(run, request.check), connected_windows(run, None), ManagerTimers(run, slack=0)
+    for lack in (each for each in lacks(run) if each.seconds > limit):
+        strikes = _strikes_of_agent(run, lack.node)
+        if not any(fault.since <= lack.since for fault in strikes) and not _is_new_or_rebooted(run, lack):
+            return False
+        moments = (lack.since + step / 10 for step in range(math.ceil(lack.seconds * 10)))
+        free = without_gaps(connected.get(lack.node, []), [_held(run, fault) for fault in strikes])
+        if sum(in_any_window(time, free) and not timers.is_disturbed(time) for time in moments) / 10 > limit:
+            return False
+    return True
 
 
-def _held(run, node):
+def _strikes_of_agent(run, node):
     pods = (event.object for event in observer_events(run, "Pod") if daemon_set_uid(event.object))
-    agents = {POD + meta.key_of(pod) for pod in pods if views.pod_node(pod) == node}
-    found = []
-    for fault in (fault for fault in run.strikes if agents.intersection(fault.targets)):
-        # A back-off doubles, so it is at most as long as all that came before it.
-        end, timing = fault_end(fault, run), timing_of(run)
-        backoff = min(end - fault.since + timing.crash_backoff_start, timing.crash_backoff_max)
-        found.append((fault.since, end + backoff * (fault.action != "pause")))
-    return found
+    agents = {meta.key_of(pod) for pod in pods if views.pod_node(pod) == node}
+    named = ((fault, {*fault.targets, *(POD + name for _, name in fault.objects)}) for fault in run.strikes)
+    return [fault for fault, names in named if any(POD + name in names for name in agents)]
+
+
+def _held(run, fault):
+    """A back-off doubles, so it is at most as long as all that came before it."""
+    end, timing = fault_end(fault, run), timing_of(run)
+    backoff = min(end - fault.since + timing.crash_backoff_start, timing.crash_backoff_max)
+    return fault.since, end + backoff * (fault.action not in ("pause", "delete", "evict"))
+
+
+def _is_new_or_rebooted(run, lack):
+    """Returns whether the node needed a new container, after a rollout, its first boot, a reboot or a taint."""
+    effects = (each for fault in run.strikes for each in fault.effects if each.since <= lack.since)
+    own = (each for each in effects if lack.node in {machine_of(run, name) for name in each.targets})
+    is_rolled = lack.daemon_set["metadata"].get("generation", 1) > 1
+    return is_rolled or any(each.kind in ("containers ended", "shut down", "joined", "tainted") for each in own)
 
 
 def _is_in_time_before(step, request, run):
@@ -126,4 +147,4 @@ def _no_node_left(request, run):
     return False
 
 
-EXCUSES = (_lying_disks, _stateful_pod, _no_node_left, _deleted_node, _agent_held_down)
+EXCUSES = (_lying_disks, _stateful_pod, _no_node_left, _deleted_node, _agent_kept_away)

@@ -30,6 +30,11 @@ class Tables:
         found = (row for row in self.faults if not row["error"])
         return [{**row, "end": self.seconds if row["end"] is None else row["end"]} for row in found]
 
+    @property
+    def has_shutdown(self):
+        """Whether a node was shut down in order. The tables do not tell such a node from one that is silent."""
+        return any(entry.get("poweroff", {}).get("way") == "graceful" for entry in self.document["timeline"])
+
     def has_only(self, *kinds):
         """Returns whether each fault is one of these actions, or in one of these groups of actions."""
         return all(row["action"] in kinds or ACTIONS[row["action"]].group in kinds for row in self.injected)

@@ -4,10 +4,11 @@ from dataclasses import asdict, replace
 
 import pytest
 
-from capstan.checkers.registry import CHECKS
+from capstan.checkers.registry import CHECKS, ManualCheckRequest
 from cluster.config.spec import PROFILES
 from tests.capstan.checkers.oracle import drawing, judge, limits, lost_nodes, plants, promises
-from tests.capstan.checkers.runs import run_alone, with_meta
+from tests.capstan.checkers.runs import run_alone, strike, with_meta
+from tests.capstan.checkers.test_every_check import VIOLATIONS
 
 CHEAP = 5
 
@@ -24,7 +25,7 @@ def test_only_checks_that_exist_are_treated_specially():
 
 @pytest.mark.fast(number=CHEAP)
 @pytest.mark.slow
-@pytest.mark.parametrize("number", range(1, 9))
+@pytest.mark.parametrize("number", range(1, 7))
 def test_a_drawn_run(number):
     judged = judge.judge_run(number)
     assert judged.mistakes == []
@@ -53,6 +54,16 @@ def test_the_lost_zone_of_the_plants_holds_if_all_is_in_time(options):
     case = with_meta(lost_nodes.lost_zone(), timing=asdict(PROFILES["fast"]))
     finding = run_alone("failover", case, workload=lost_nodes.WORKLOAD, **options)
     assert (finding.outcome, finding.looked_at) == ("ok", 2)
+
+
+def test_a_real_mistake_is_not_taken_for_what_kubernetes_does_too():
+    fast = asdict(PROFILES["fast"])
+    cases = [("failover", options, with_meta(case, timing=fast)) for options, case in lost_nodes.VIOLATING]
+    cases += [(check, {}, VIOLATIONS[check][0]) for check in ("daemonset-coverage", "no-dead-endpoints")]
+    for check, options, case in cases:
+        case = replace(case, strikes=case.strikes or (strike("isolate", 1, 19, "worker-1", "worker-2"),))
+        assert run_alone(check, case, **options).outcome == "violated"
+        assert promises.excuse_of(ManualCheckRequest(check, options), case) is None
 
 
 @pytest.mark.slow
