@@ -46,6 +46,7 @@ timeline:
     the pod of app=redis where "redis-cli role" prints master
     | pods:app=sentinel, pods:app=redis where "redis-cli role" prints slave
 - await: operations failed >= 4                                      # the old master refuses them
+  within: 1m                                                         # in the control, it never does
 - await: pods app=redis where "redis-cli role" prints master = 2     # the sentinels have promoted a replica
   within: 2m
 - await: operations answering >= 20                                  # the clients have found it

@@ -35,8 +35,9 @@ def play(workloads, timeline, checks, seconds=20):
 @pytest.fixture(scope="module")
 def outage():
     """The workload `cut` gets no answer for 10 of 20 seconds, and `free` hardly notices."""
-    clients = "type: register, clients: 1, rate: 20, options: {swaps: 0}"
-    workloads = f"{{name: cut, at: master-0, {clients}}}, {{name: free, at: master-1, {clients}}}"
+    clients = "type: register, clients: 1, rate: 20"
+    cut = f"{{name: cut, at: master-0, {clients}, options: {{swaps: 0}}}}"
+    workloads = f"{cut}, {{name: free, at: master-1, {clients}, options: {{swaps: 0, keysOf: cut}}}}"
     return play(workloads, "wait: 5s, {partition: master-0 | rest, for: 10s}", "linearizable")
 
 
