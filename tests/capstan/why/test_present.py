@@ -6,7 +6,7 @@ from capstan.scenario.actions import ACTIONS
 from capstan.why.answer import Claim
 from capstan.why.indexes import index
 from tests.capstan.why.drawn import judge
-from tests.capstan.why.drawn.stories import RETURNS, STORIES
+from tests.capstan.why.drawn.episodes import EPISODES, RETURNS
 from tests.capstan.why.test_later_moments import patch, roots, small, web
 
 pytestmark = pytest.mark.slow
@@ -16,25 +16,27 @@ def findings(judged):
     return "\n".join([*(f"{time:.1f} {text}" for time, text in judged.log), *(text for _, text in judged.findings)])
 
 
-def test_each_fault_that_holds_hosts_or_nodes_has_a_story_in_which_one_returns():
+def test_each_fault_that_holds_hosts_or_nodes_has_an_episode_in_which_one_returns():
     holding = {name for name, spec in ACTIONS.items() if spec.holds in ("down", "paused", "off", "cordoned", "tainted")}
     assert holding - {"crashPoint"} == RETURNS.keys()  # that one needs real processes
 
 
 @pytest.mark.costly
-@pytest.mark.soak(story=[story for story in STORIES if story not in ("poweroff", "kill", "pause", "cordon", "taint")])
-@pytest.mark.parametrize("story", STORIES)
-def test_what_the_answers_say_of_the_present_is_so(story, seed):
-    judged = judge.judge(seed, story, replays=False)
+@pytest.mark.soak(
+    episode=[episode for episode in EPISODES if episode not in ("poweroff", "kill", "pause", "cordon", "taint")]
+)
+@pytest.mark.parametrize("episode", EPISODES)
+def test_what_the_answers_say_of_the_present_is_so(episode, seed):
+    judged = judge.judge(seed, episode, replays=False)
     assert judged.counts["claims"] > 100
     assert not judged.counts["outdated"], findings(judged)
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("number", range(1, 11))
-@pytest.mark.parametrize("story", RETURNS)
-def test_that_holds_in_further_stories_of_a_return(story, number):
-    judged = judge.judge(number, story, replays=False)
+@pytest.mark.parametrize("episode", RETURNS)
+def test_that_holds_in_further_episodes_of_a_return(episode, number):
+    judged = judge.judge(number, episode, replays=False)
     assert not judged.counts["outdated"], findings(judged)
 
 

@@ -2,7 +2,7 @@
 
 `sequence` plays a seed. `application` draws what runs, and `faults`, `edits`, `mistakes` and `harmless` draw the inputs
 that `inputs` describes. `truth` says what is certainly not well. None of them looks at an answer of the explainer.
-`stories` plays a fault that ends in parts. `judge` tests the answers' roots, and `present` what they say to hold now.
+`episodes` plays a fault that ends in parts. `judge` tests the answers' roots, and `present` what they say to hold now.
 """
 
 from tests.capstan.why.drawn.harmless import Harmless

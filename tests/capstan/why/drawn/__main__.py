@@ -8,8 +8,8 @@ from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from itertools import product
 
+from tests.capstan.why.drawn.episodes import EPISODES
 from tests.capstan.why.drawn.judge import Judged, judge
-from tests.capstan.why.drawn.stories import STORIES
 
 VERDICTS = ("false", "incomplete", "undecided", "outdated", "not rejected", "error")
 
@@ -28,19 +28,19 @@ def main():
     parser.add_argument(
         "--show", nargs="*", choices=VERDICTS, default=("false", "outdated", "error"), help="print these answers"
     )
-    parser.add_argument("--stories", nargs="*", choices=STORIES, help="play the stories of these actions, or of all")
+    parser.add_argument("--episodes", nargs="*", choices=EPISODES, help="play the episodes of these actions, or of all")
     parser.add_argument("--no-replays", action="store_true", help="judge only what the answers say of the present")
     parser.add_argument("--jobs", type=int, default=1)
     given = parser.parse_args()
     seeds, counts = range(given.first, given.first + given.count), Counter()
-    cases = list(product(seeds, [""] if given.stories is None else given.stories or STORIES))
+    cases = list(product(seeds, [""] if given.episodes is None else given.episodes or EPISODES))
     with ProcessPoolExecutor(given.jobs, multiprocessing.get_context("fork")) as pool:
         results = pool.map(partial(judged_or_error, replays=not given.no_replays), cases)
-        for (seed, story), judged in zip(cases, results, strict=True):
+        for (seed, episode), judged in zip(cases, results, strict=True):
             counts += judged.counts
             if shown := [f"  {verdict}: {text}" for verdict, text in judged.findings if verdict in given.show]:
                 print(
-                    f"seed {seed} {story}",
+                    f"seed {seed} {episode}",
                     *(f"{time:9.1f} {text}" for time, text in judged.log),
                     *shown,
                     sep="\n",

@@ -11,8 +11,8 @@ from capstan.why.replay import words
 from capstan.why.replay.oracle import Oracle
 from capstan.why.replay.verifier import Verifier
 from tests.capstan.why.drawn import present
+from tests.capstan.why.drawn.episodes import play_episode
 from tests.capstan.why.drawn.sequence import Played, play
-from tests.capstan.why.drawn.stories import play_story
 
 
 @dataclass
@@ -34,9 +34,9 @@ class Judged:
         self.findings.append((verdict, "\n    ".join([f"{answer.subject} at {at:.3f}: {answer.headline}", *remarks])))
 
 
-def judge(seed: int, story: str = "", *, replays: bool = True) -> Judged:
-    """`story` is the action of one of `stories`. Without it, the whole sequence is drawn."""
-    with play_story(story, seed) if story else play(seed) as played:
+def judge(seed: int, episode: str = "", *, replays: bool = True) -> Judged:
+    """`episode` is the action of one of `episodes`. Without it, the whole sequence is drawn."""
+    with play_episode(episode, seed) if episode else play(seed) as played:
         context = played.cluster._async._running.live
         evidence, recording = evidence_in_context(context), recording_in_context(context)
         explainer, judged = Explainer(evidence), Judged(log=played.log)

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from capstan.why.answer import Answer, Claim
-from tests.capstan.why.drawn.stories import FAULTS_TAINT
+from tests.capstan.why.drawn.episodes import FAULTS_TAINT
 from tests.capstan.why.drawn.truth import Moment
 
 
@@ -30,11 +30,16 @@ def outdated(answers: Sequence[tuple[Moment, Answer]]) -> Iterator[Outdated]:
         blamed = {root.fault for difference in answer.differences for root in difference.roots}
         replaced = blamed & overcome.get(answer.subject, frozenset())
         if _is_held(answer.subject, moment):
-            replaced |= {root.fault for root in answer.roots} & moment.ended
+            replaced |= ({root.fault for root in answer.roots} & moment.ended) - _spent(answer)
         if claims or replaced:
             yield Outdated(moment.time, answer, claims, replaced)
         if not answer.differences and answer.subject not in moment.troubled:
             overcome[answer.subject] = moment.ended
+
+
+def _spent(answer: Answer) -> set[str]:
+    """Returns the faults that end with their kill, and leave the host down without any later cause."""
+    return {step.facts["id"] for step in answer.steps if step.rule == "fault" and step.facts["action"] == "killAfter"}
 
 
 def _is_held(subject: str, moment: Moment) -> bool:

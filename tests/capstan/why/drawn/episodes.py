@@ -1,4 +1,4 @@
-"""Plays a story in which a fault ends in parts, and later causes take its place.
+"""Plays an episode in which a fault ends in parts, and later causes take its place.
 
 The fault strikes two targets if it can. One of them returns, and then one is struck anew. The first fault is healed,
 and at last the second. Each of these is followed by two moments, one before the cluster has reacted and one after."""
@@ -77,18 +77,18 @@ RETURNS = {
     ),
 }
 """The faults that can end for one of their targets."""
-STORIES = list(dict.fromkeys([*RETURNS, *(action for action in faults.FAULTS if ACTIONS[action].reversible)]))
+EPISODES = list(dict.fromkeys([*RETURNS, *(action for action in faults.FAULTS if ACTIONS[action].reversible)]))
 
 
 @contextmanager
-def play_story(action: str, seed: int) -> Iterator[Played]:
+def play_episode(action: str, seed: int) -> Iterator[Played]:
     random = Random(f"story {action} {seed}")
     options = draw_options(random) | {"timers": _TIMERS, "cloud": action == "cloud"}
-    options |= {"masters": random.choice([1, 1, 1, 3]), "workers": 3}  # a small cluster keeps a story cheap
+    options |= {"masters": random.choice([1, 1, 1, 3]), "workers": 3}  # a small cluster keeps an episode cheap
     with capstan.Cluster.simulated(seed=seed, **options) as cluster:
         app = Application(cluster, random, [f"worker-{number}" for number in range(options["workers"])], most=1)
         targets = _install(app, RETURNS.get(action))
-        yield _Story(app, action, targets).play()
+        yield _Episode(app, action, targets).play()
 
 
 def _install(app: Application, partly: Return | None) -> list[str]:
@@ -107,7 +107,7 @@ def _install(app: Application, partly: Return | None) -> list[str]:
     return partly.targets(app) if partly else []
 
 
-class _Story:
+class _Episode:
     def __init__(self, app: Application, action: str, targets: list[str]) -> None:
         self._app, self._action, self._targets = app, action, targets
         self._player = Player(app)
