@@ -250,7 +250,8 @@ def _details(grounds: Grounds, results: Sequence[CheckResult]) -> Iterator[Detai
     if "store" in _subjects_of(results) and not is_calm and not fairness.touching_store(run, hitting(run)):
         yield Detail("store-untouched", f"no fault touched {STORE}")
     yield from details.of_answers(run, grounds.subjects.asking_pods, applications)
-    if failing := grounds.with_uncounted_failures:
+    judged = {name for application in applications for name in application.workloads}
+    if failing := [name for name in grounds.with_uncounted_failures if name in judged]:
         yield Detail("failures-uncounted", f"no check counts the failed requests of {', '.join(failing)}")
     yield from details.of_data(run, [check_named(r.finding.check) for r in results])
     yield from grounds.mechanisms.details()

@@ -10,7 +10,7 @@ from capstan.checkers.numbers import percent
 from capstan.checkers.validity.late_changes import late_change
 from capstan.history.own_hosts import ended_tasks
 from capstan.history.run import InjectedFault, Run
-from capstan.report.measured import measured, share_under_faults
+from capstan.report.measured import measured, shares_under_faults
 from capstan.report.stresses import shortfalls
 from capstan.report.verdict import painted, power_cuts, profile_tag, setting, tag
 from cluster.base.printable import printable
@@ -125,6 +125,8 @@ def _pods(run: Run, risk: Risk) -> str:
     serving = struck + (risk.spared_serving or 0)
     if not serving:
         return ""
+    if risk.struck_idle and not struck:
+        return f"That hit {counted(risk.struck_idle, 'pod')} that no client had reached."
     share, faults = f"{struck} of {counted(serving, 'serving pod')}", hitting(run)
     if faults and all(fault.did("cut") for fault in faults):  # a cut strikes no pod, and reaches those on all sides
         return f"{share} lost connections or readiness."
@@ -142,19 +144,21 @@ def _checks(verdict: Verdict) -> list[str]:
 
 def _counted(run: Run, verdict: Verdict) -> list[str]:
     """Quotes a check of availability that has counted other requests than the line of the faults does."""
-    passed = (each.finding for each in verdict.results if each.finding.outcome == "ok")
-    found = [each for each in passed if each.check == "availability"]
-    shown = share_under_faults(run) if found else None
-    if (other := next((each for each in found if each.figures.get("answered") != shown), None)) is None:
+    found = [each.finding for each in verdict.results if each.finding.check == "availability"]
+    shown = shares_under_faults(run) if found else ()
+    others = (each for each in found if each.outcome == "ok" and each.figures["answered"] not in shown)
+    if (other := next(others, None)) is None:
         return [""]
+    name = f"`availability` no. {found.index(other) + 1}" if found[1:] else "`availability`"
     short = f"{percent(other.figures['answered'])} of the {counted(other.looked_at, 'request')} that it counts"
-    return [f"`availability`: {other.summary}.", f"`availability` saw answers to {short}."]
+    return [f"`availability`: {other.summary}.", f"{name} saw answers to {short}."]
 
 
 def _finding(verdict: Verdict) -> str:
-    """Quotes the first violation that the scenario expects."""
+    """Quotes the first violation that the scenario expects, or else the time of a failover."""
     found = (result.finding for result in verdict.results if result.expected == "violated")
-    return next((f"`{each.check}` found: {each.summary.rstrip('.')}." for each in found), "")
+    timed = (each.finding for each in verdict.results if each.finding.check == "failover" and each.finding.figures)
+    return next((f"`{each.check}` found: {each.summary.rstrip('.')}." for each in (*found, *timed)), "")
 
 
 def _ended_tasks(run: Run) -> list[str]:

@@ -15,7 +15,7 @@ from capstan.checkers.clients.requests import (
     requests_of,
     workload_of,
 )
-from capstan.checkers.fault_windows import counted_windows, hitting, lasting
+from capstan.checkers.fault_windows import counted_windows, hitting, in_any_window, lasting
 from capstan.checkers.numbers import duration
 from capstan.checkers.validity.chances import time_of_effect
 from capstan.history.run import Run
@@ -38,7 +38,8 @@ def measured(run: Run) -> list[str]:
     is_local = silence.seconds >= _NOTICEABLE and any(group_of(r.operation) != silence.group for r in everything)
     whose = f", for {silence.group}" if is_local and silence.group else ""
     longest = f"The longest time without any answer was {duration(silence.seconds)}"
-    waited = f"{longest}{whose}."
+    is_later = silence.seconds >= _NOTICEABLE and silence.since > max(request.due for request in requests)
+    waited = f"{longest}{whose}{', after the healing' if is_later else ''}."
     both = f"{answers}{_sides(run, requests) or _worst_part(requests)}. {waited}"
     slowest = max(
         (request.latency for request in requests if request.outcome == "ok" or request.error == HELD_BACK), default=0.0
@@ -47,10 +48,10 @@ def measured(run: Run) -> list[str]:
     return [both + slow, both, waited, f"{longest}."]
 
 
-def share_under_faults(run: Run) -> float | None:
-    """Returns the share of answers that `measured` states."""
-    everything = list(requests_of(run.operations, interrupted(run)))
-    return share_answered(_under_faults(run, everything)[1]) if everything else None
+def shares_under_faults(run: Run) -> list[float]:
+    """Returns the shares of answers that `measured` states."""
+    _, requests = _under_faults(run, list(requests_of(run.operations, interrupted(run))))
+    return [share_answered(each) for each in (requests, *by_side(run, requests).values()) if each]
 
 
 def share_answered(requests: Sequence[Request]) -> float:
@@ -79,7 +80,11 @@ def _under_faults(run: Run, requests: list[Request]) -> tuple[str, list[Request]
 
 def _sides(run: Run, requests: Sequence[Request]) -> str:
     """Returns the figures that a check with a `site` such as `majority` counts, if several sides had requests."""
-    parts = [f"{side}: {_answered(found)} of {len(found)}" for side, found in by_side(run, requests).items()]
+    windows, parts = counted_windows(run, "faults"), []
+    for side, found in by_side(run, requests).items():
+        ends = [request.operation.end for request in found if request.outcome == "ok"]
+        is_late = ends and not any(in_any_window(end, windows) for end in ends)
+        parts.append(f"{side}: {len(ends)} of {len(found)}{', only after the healing' if is_late else ''}")
     return f" ({'; '.join(parts)})" if parts else ""
 
 

@@ -241,7 +241,9 @@ def _read_risk(data: Any, place: str) -> Risk:
     for name, count in counts.items():
         if type(count) is not int and (count is not None or name == "operations"):
             raise UsageError(f"{name} {count!r} is not a whole number", place=place)
-    known = {each.name: counts.pop(each.name, None) for each in fields_of(Risk) if each.name != "others"}
+    known: dict[str, Any] = {
+        each.name: counts.pop(each.name, None) for each in fields_of(Risk) if each.name != "others"
+    }
     return Risk(**known, others=counts)
 
 

@@ -56,9 +56,9 @@ timeline:
 - await: pods app=etcd ready = 3
 - await: operations of writers answering >= 30
 checks:
-- linearizable
+- linearizable: {serializable: false}
 - lost-writes
-- linearizable: {serializable: true}
+- linearizable:
   expect: violated
   because: the old leader answers serializable reads from its own copy, which the majority has left behind
 - staleness: {mode: serializable, versions: 0}

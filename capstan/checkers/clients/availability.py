@@ -146,14 +146,14 @@ def _summary(run: Run, found: _Measurement, options: Options) -> str:
         describe_requests(run, found.requests, options),
         not (found.too_few or found.too_many or found.too_long),
     )
+    held = sum(r.error == HELD_BACK for r in found.requests)
     if most is not None and answered > most and not found.too_many:
         in_time = percent(answered - found.late / len(found.requests), most)
-        late = f"{counted(found.late, 'answer')} came only when the fault was over"
+        late = f"{counted(found.late + held, 'answer')} came only when the fault was over"
         parts = [f"{in_time} of {which} were answered, and {late}"]
     else:
         parts = [f"{percent(answered, least, most)} of {which} were answered{_failures(found)}"]
-    if held := sum(r.error == HELD_BACK for r in found.requests):
-        parts[0] += f" ({counted(held, 'answer')} came only when the fault was over)"
+        parts[0] += f" ({counted(held, 'answer')} came only when the fault was over)" if held else ""
     if found.too_few or (is_ok and least is not None):
         parts.append(f"at least {percent(least, answered)} must be answered")
     if found.too_many or (is_ok and most is not None):

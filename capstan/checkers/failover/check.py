@@ -44,6 +44,7 @@ from capstan.checkers.kubernetes.manager_timers import ManagerTimers
 from capstan.checkers.object_checks import observer_events
 from capstan.checkers.options import Option, Options
 from capstan.checkers.reach import Reach
+from capstan.checkers.validity.gaps import Detail, Gap, gap
 from capstan.history.effects import NOT_RUNNING
 from capstan.history.run import InjectedFault, ObjectEvent, Run
 from cluster.api import meta, views
@@ -94,6 +95,7 @@ class _FailoverReport:
     undecided: list[str] = field(default_factory=list)
     lacking: set[str] = field(default_factory=set)
     open_until: list[float] = field(default_factory=list)
+    gap: Gap | None = None
 
     def add(self, sentence: str, late: bool) -> None:
         self.sentences.append(sentence)
@@ -132,12 +134,15 @@ def _check_failover(run: Run, options: Options) -> Finding:
             _check_pod_outages(run, selector, options, report)
         if not report.looked_at and (kept := _kept_pods(run, selector)):
             why = report.excuses[0] if report.excuses else f"{options['workload']} has kept {counted(kept, 'pod')}"
-            return Finding(NAME, "ok", f"no pod had to move: {why}", kept, report.excuses)
+            detail = Detail("nothing-moved", f"no pod had to move: {why}")
+            return Finding(NAME, "ok", detail.text, kept, report.excuses, details=(detail,))
     else:
         what = f"faults that took away the leader of {options['role']}"
         _check_leader_failover(run, options, report)
     if not report.looked_at:
         finding = nothing_to_check(NAME, what)
+        if report.gap:
+            return replace(finding, summary=report.gap.why, missing=report.gap.key, facts=report.gap.facts)
         return replace(finding, summary=f"nothing to check: {report.excuses[0]}") if report.excuses else finding
     finding = Finding(NAME, "ok", report.sentences[-1], report.looked_at, report.sentences, {}, report.figures)
     finding = replace(finding, predictions=report.predictions)
@@ -244,7 +249,7 @@ def _suspects(run: Run, role: str, elections: Sequence[Election], report: _Failo
             is_likely = bool(losses) or fault.did("made leader", "removed")
             yield _LostLeadership(fault, since, old, after, _Cause.LIKELY if is_likely else _Cause.POSSIBLE)
         elif losses:
-            report.excuses.append(_excuse(losses[0], "nothing could take over"))
+            report.gap = _unreplaced(losses[0], timeout)
 
 
 def _is_within(time: float, windows: Iterable[Window]) -> bool:
@@ -265,9 +270,11 @@ def _deposing_windows(
             yield effect.since, effect.until
 
 
-def _excuse(loss: Loss, otherwise: str) -> str:
-    why = "too short to be replaced" if loss.is_replaceable else f"while {otherwise}"
-    return f"{loss.name} was away for {loss.seconds:.2f} s, {why}"
+def _unreplaced(loss: Loss, timeout: float) -> Gap:
+    head, seconds = f"nothing to check: {loss.name} was away for {loss.seconds:.2f} s", math.floor(timeout) + 1
+    if not loss.is_replaceable:
+        return Gap("data", f"{head}, while nothing could take over; leave a majority of three or more masters together")
+    return gap("fault-too-short", f"{head}, too short to be replaced; let it last for {seconds} s", seconds=seconds)
 
 
 # ── nodes ────────────────────────────────────────────────────────────────────────────────────────────────────

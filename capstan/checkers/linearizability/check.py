@@ -162,6 +162,10 @@ def check_linearizable(run: Run, options: Options) -> Finding:
     history = [run.operations[n] for n in numbers]
     by_revisions = name == "keyspace" and has_revisions(history) and not any(o.kind == "append" for o in history)
     chosen = len(numbers)
+    if serializable is None:
+        # The workload `mixed` draws the mode of each read, to test each against its own promise.
+        drawing = {o.workload for o in history if o.mode == "lease"}
+        serializable = not any(o.mode == "serializable" and o.workload in drawing for o in history)
     if not (serializable or by_revisions):
         numbers = [n for n in numbers if run.operations[n].mode != "serializable"]
         history = [run.operations[n] for n in numbers]
@@ -212,7 +216,7 @@ OPTIONS = {
         "word", "what each key is; keyspace: registers ordered by the revisions in answers", "register", tuple(KINDS)
     ),
     "keys": Option("words", "check only these keys; empty: all", ()),
-    "serializable": Option("flag", "check serializable reads too, which do not promise linearizability", False),
+    "serializable": Option("flag", "whether serializable reads count; they do unless the workload is `mixed`"),
     "seconds": Option("duration", "limit on the search of each key", 30.0),
     "steps": Option("integer", "limit on the search of each key, in steps of the model", 5_000_000, above=0),
     "configurations": Option(

@@ -117,11 +117,11 @@ class Grounds:
         case = _Case(check, options, subject, own_clients_read(self._recorded, check, options))
         finding = self._with_sides(self._in_clusters(name, case), case)
         finding = self._with_daemonsets(finding, check)
-        if finding.outcome == "ok" and (missing := self._unseen(finding, case)):
-            finding = _unknown(finding, missing)
+        if finding.outcome == "ok" and (remark := self._unseen(finding, case)):
+            finding = _with_remark(finding, remark)
         return replace(finding, subject=subject.name, about=subject.about)
 
-    def _unseen(self, finding: Finding, case: _Case) -> Gap | None:
+    def _unseen(self, finding: Finding, case: _Case) -> Gap | Detail | None:
         """Returns a gap if the run was too short or too thin for an ok."""
         needs = case.check.needs
         if finding.open_until and "settle" in self._recorded.meta.phases:
@@ -131,7 +131,7 @@ class Grounds:
         if not needs.requests:
             return None
         cluster = case.options.values.get("cluster")
-        return limits.gap_of(self._parts[cluster] if cluster else self.run, case.options, finding)
+        return limits.doubt_or_detail(self._parts[cluster] if cluster else self.run, case.options, finding)
 
     def _with_daemonsets(self, finding: Finding, check: Check) -> Finding:
         if finding.outcome != "ok" or not check.needs.daemonsets:
@@ -157,10 +157,8 @@ class Grounds:
         if (sides := self._sides[key]) is None:
             return finding
         finding = replace(finding, because=(*finding.because, sides.sentence))
-        if sides.gap:
-            return _unknown(finding, sides.gap)
-        lacks = [Detail("side-without-clients", sides.sentence)] if sides.unserved else []
-        return replace(finding, details=(*finding.details, *lacks))
+        remark = sides.gap or Detail("side-without-clients", sides.sentence)
+        return _with_remark(finding, remark) if sides.unserved else finding
 
     def exposure(self, application: Application | None) -> Exposure:
         """Returns what the faults could do to an application, or without one to the store."""
@@ -551,6 +549,12 @@ def _found_before(gap: Blindness, finding: Finding, check: Check, run: Run, opti
 def _describe(gap: Blindness) -> str:
     until = "the end" if gap.until == math.inf else f"{gap.until:.1f} s"
     return f"the observer had a gap in its view of {gap.kind} objects from {gap.since:.1f} s to {until} ({gap.why})"
+
+
+def _with_remark(finding: Finding, remark: Gap | Detail) -> Finding:
+    if isinstance(remark, Gap):
+        return _unknown(finding, remark)
+    return replace(finding, details=(remark, *finding.details))
 
 
 def _unknown(finding: Finding, missing: Gap) -> Finding:

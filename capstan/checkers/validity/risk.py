@@ -210,7 +210,7 @@ class Exposure:
         until = max((hazard.until for hazard in hazards), default=-math.inf)
         writes = [o for o in operations if is_acknowledged_write(o)]
         taken = sum(o.end < until for o in writes) if writes else None
-        later = sum(span_of(o)[1] > since for o in operations)
+        later = sum(span_of(o)[1] > self.hazards[0].since for o in operations)
         changes = None if hitting(self._run) else len(self.hazards)
         if not self._knows_pods:
             return Risk(taken, later, unsynced_bytes=self._unsynced_bytes(), changes=changes)

@@ -73,6 +73,16 @@ def test_a_silence_counts_as_short_only_if_it_was_seen_to_end(until, limits, gap
     assert (verdict.outcome, gap_keys(verdict)) == ("unknown" if gaps else "holds", gaps)
 
 
+@pytest.mark.parametrize(
+    ("planned", "gaps", "details"), [(0, ("fault-too-short",), ()), (5, (), ("ended-by-healing",))]
+)
+def test_an_outage_that_only_the_end_of_the_timeline_has_ended_keeps_no_limit(planned, gaps, details):
+    case = with_meta(outage(), phases={"timeline": (10, 15)})
+    case = replace(case, strikes=(replace(case.strikes[0], planned=planned),))
+    verdict = evaluate(case, [ManualCheckRequest("availability", {"within": "60s"})])
+    assert (gap_keys(verdict), detail_keys(verdict)[:-1]) == (gaps, details)
+
+
 def test_a_verdict_that_the_calm_time_has_saved_shows_both_figures():
     verdict = evaluate(case := outage(), [ManualCheckRequest("availability", {"atLeast": "90%"})])
     text = brief(case, verdict, Path("report.html"))
@@ -85,10 +95,12 @@ def test_a_share_of_two_requests_is_a_gap():
     assert "few-requests" in gap_keys(evaluate(outage(until=12), [check]))
 
 
-def test_it_is_said_if_no_check_counts_the_failures():
+def test_it_is_said_if_no_check_judges_the_answers():
     asked = op("read", None, 6, 6.1, 200, key="http/web", workload="web", service="default/web")
     case = run(operations=[replace(asked, start=1, end=2), replace(asked, outcome="fail")], strikes=[cut(5, 10)])
-    assert "failures-uncounted" in detail_keys(evaluate(case, [ManualCheckRequest("faults-hit")]))
+    assert "answers-unjudged" in detail_keys(
+        evaluate(with_meta(case, asks_pods=True), [ManualCheckRequest("faults-hit")])
+    )
 
 
 # ── leaders ──────────────────────────────────────────────────────────────────────────────────────────────────

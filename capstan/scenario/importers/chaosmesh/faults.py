@@ -384,7 +384,7 @@ def stress_chaos(spec: YamlPart, mesh: MeshConverter) -> list[Step]:
     if timeout >= (lasting or mesh.deadline or math.inf):
         return [mesh.entry(spec, "stress", args, lasting)]
     # The timeout ends stress-ng, and another program holds the memory.
-    memory = {name: args.pop(name) for name in ("memory", "memoryPercent") if name in args}
+    memory: dict[str, Any] = {name: args.pop(name) for name in ("memory", "memoryPercent") if name in args}
     steps = [mesh.entry(spec, "stress", args, float(timeout))]
     if memory:
         held = mesh.entry(spec, "stress", {**args, "cpu": 0.0, **memory}, lasting)

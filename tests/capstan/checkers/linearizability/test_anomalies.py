@@ -77,11 +77,17 @@ def test_what_is_left_out_is_counted_and_keeps_the_numbers_of_the_evidence():
     ours = {"workload": "db"}
     history = [write(7, 0, 1, key="y", workload="other"), read(None, 5, 6, mode="serializable", **ours)]
     history += [write(1, 1, 2, **ours), write(2, 3, 4, **ours)]
-    finding = run_check("linearizable", run(operations=history), keys="x")
+    finding = run_check("linearizable", run(operations=history), keys="x", serializable=False)
     assert (finding.looked_at, finding.figures["leftOut"]) == (2, 1)
-    finding = run_check("linearizable", run(operations=[*history, read(1, 5, 6, **ours)]), **ours)
+    finding = run_check("linearizable", run(operations=[*history, read(1, 5, 6, **ours)]), serializable=False, **ours)
     assert (finding.evidence["operations"], finding.evidence["witnesses"]) == ([4], [2, 3])
     assert finding.figures["leftOut"] == 1
+
+
+@pytest.mark.parametrize(("other", "outcome"), [("linearizable", "violated"), ("lease", "ok")])
+def test_a_stale_serializable_read_counts_unless_its_workload_draws_the_modes(other, outcome):
+    history = [write(1, 1, 2), read(None, 3, 4, mode="serializable"), read(1, 5, 6, mode=other)]
+    assert run_check("linearizable", run(operations=history)).outcome == outcome
 
 
 def register_history(rng):

@@ -2,6 +2,7 @@
 
 import math
 
+from capstan.checkers.clients.sessions import GUARANTEES
 from capstan.checkers.failover.lost_hosts import timing_of
 from capstan.checkers.failover.timeline import SLACK, STEPS
 from capstan.checkers.fault_windows import fault_end, in_any_window, machine_of, without_gaps
@@ -22,6 +23,8 @@ NOT_ASKED = {
     "it runs a function of the user": ("own", "invariant", "eventually"),
     "it judges the experiment, and a drawn fault may miss or outlast a drain": ("faults-hit", "drains-end"),
 }
+PROMISED = {"linearizable": {"serializable": False}}
+"""The serializable reads of etcd may be stale too."""
 QUARANTINE_IN_PERIODS = 4
 """The collector of pods notices a deleted node within one period, and acts in its first pass two periods later."""
 
@@ -29,7 +32,7 @@ QUARANTINE_IN_PERIODS = 4
 def requests(document):
     left_out = {name for names in NOT_ASKED.values() for name in names}
     left_out |= set(CHECKS_OF_LEASES if document["cluster"].get("skipRoutine") else ())
-    yield from (ManualCheckRequest(name) for name in CHECKS if name not in left_out)
+    yield from (ManualCheckRequest(name, PROMISED.get(name, {})) for name in CHECKS if name not in left_out)
     yield from (ManualCheckRequest("failover", {"role": role}) for role in ROLES if role != "store")
     yield from (ManualCheckRequest("failover", {"workload": name}) for name in (WEB, f"app={DB}"))
 
@@ -60,6 +63,13 @@ def _lying_disks(request, run):
     """etcd too loses acknowledged writes if the disks of most members drop what they claim to have synced."""
     struck = {name for fault in run.strikes if fault.action == "loseUnsynced" for name in fault.targets}
     return 2 * len(struck & _members(run)) > len(_members(run))
+
+
+def _stale_member(request, run):
+    """etcd promises no session guarantee for serializable reads, and a member that restarts is behind for a moment."""
+    ended = {name for fault in run.strikes for effect in fault.effects_of("ended") for name in effect.targets}
+    is_session = request.check in (*GUARANTEES, "serializable-sessions")
+    return is_session and bool(ended & _members(run)) and _holds(run, request.check, mode="linearizable")
 
 
 def _deleted_node(request, run):
@@ -147,4 +157,4 @@ def _no_node_left(request, run):
     return False
 
 
-EXCUSES = (_lying_disks, _stateful_pod, _no_node_left, _deleted_node, _agent_kept_away)
+EXCUSES = (_lying_disks, _stale_member, _stateful_pod, _no_node_left, _deleted_node, _agent_kept_away)

@@ -61,11 +61,7 @@ RUNS = {
     ),
     "end": lambda facts: recorded(lambda run: run if facts else with_meta(run, complete=False), "faults-hit"),
     "run-too-short": lambda facts: played(
-        {"poweroff": "nodes-of:app=web"},
-        {"wait": "1s"},
-        workload=HTTP,
-        settle=f"{facts['seconds'] if facts else 0}s",
-        checks=[{"availability": {"within": "10s"}}],
+        {"delete": "pods:app=web"}, settle=f"{facts['seconds'] if facts else 0}s", checks=["replicas-reached"]
     ),
     "settings-unapplied": lambda facts: recorded(lambda run: with_meta(run, unapplied=() if facts else ("election",))),
     "fault": lambda facts: played(lasting(1, pause=f"pods:app={'web' if facts else 'wbe'}")),

@@ -133,7 +133,7 @@ def test_availability_holds_after_a_fault_on_an_idle_replica_and_says_so():
     verdict = evaluate(database("set", on("kill", 5, "db-2")), [ManualCheckRequest("availability", {"atLeast": "9%"})])
     assert (verdict.outcome, verdict.risk) == (
         "holds",
-        Risk(0, 0, 1, 0, 0, 1, None, 1),
+        Risk(0, 4, 1, 0, 0, 1, None, 1),
     )
 
 
