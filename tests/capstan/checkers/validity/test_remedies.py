@@ -61,7 +61,10 @@ RUNS = {
     ),
     "end": lambda facts: recorded(lambda run: run if facts else with_meta(run, complete=False), "faults-hit"),
     "run-too-short": lambda facts: played(
-        {"delete": "pods:app=web"}, settle=f"{facts['seconds'] if facts else 0}s", checks=["replicas-reached"]
+        {"delete": "pods:app=web"},
+        duration="1s",
+        settle=f"{facts['seconds'] if facts else 0}s",
+        checks=["replicas-reached"],
     ),
     "settings-unapplied": lambda facts: recorded(lambda run: with_meta(run, unapplied=() if facts else ("election",))),
     "fault": lambda facts: played(lasting(1, pause=f"pods:app={'web' if facts else 'wbe'}")),
