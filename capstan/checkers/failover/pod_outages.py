@@ -2,7 +2,8 @@
 
 All times count from the fault, and are those at which the run's observer saw the change. Only a restart that its
 kubelet could not report has the time of that kubelet's journal. A step has no prediction if it depends on more than
-the timers: on a probe, on a fault that holds the container down, on another fault, or on a change of the timeline.
+the timers: on a probe, on a fault that holds the container down, on another fault or the recovery from one,
+or on a change of the timeline.
 """
 
 import math
@@ -13,8 +14,10 @@ from capstan.checkers.failover.lost_hosts import timing_of
 from capstan.checkers.failover.timeline import SLACK, Object, starting_seconds
 from capstan.checkers.fault_windows import fault_end, hitting
 from capstan.checkers.object_checks import journal_events
+from capstan.history.effects import NOT_RUNNING, ON_CONTROL_PLANE, ON_LINKS
 from capstan.history.run import InjectedFault, ObjectEvent, Run
 from cluster.api import meta, views
+from cluster.config import timers
 from cluster.config.spec import Timing
 from cluster.faults.rules import POD
 
@@ -107,6 +110,8 @@ def _outage(
         steps = tuple(step for step in steps if not step.startswith("endpoint"))
     seen = {step: time - fault.since for step, time in (times | (endpoints or {})).items() if time is not None}
     calm = disturbed_from(run, fault.since, (other for other in hitting(run) if other is not fault)) - fault.since
+    if _is_recovering(run, fault.since):
+        latest = {}
     return PodOutage(pod, steps, seen, {step: seconds for step, seconds in latest.items() if seconds <= calm})
 
 
@@ -251,6 +256,15 @@ def _predict_deletion(run: Run, pod: Object) -> dict[str, float]:
         running = 2 * SLACK + starting_seconds(timing_of(run))
         latest |= {"running": running, "endpoint added": running + SLACK}
     return latest
+
+
+def _is_recovering(run: Run, time: float) -> bool:
+    """Returns whether an earlier fault of hosts has ended so lately that watches or a leader may still be missing."""
+    timing, delay = timing_of(run), {**timers.RECONNECTED, **timers.LEADER_REPLACED}
+    recovery = sum(count * timers.value_of(timing, name) for name, count in delay.items())
+    effects = (each for fault in run.strikes for each in fault.effects_of(*NOT_RUNNING, *ON_LINKS, *ON_CONTROL_PLANE))
+    of_hosts = (each for each in effects if not each.targets or not all(name.startswith(POD) for name in each.targets))
+    return any(time - recovery < each.until < time for each in of_hosts)
 
 
 def disturbed_from(run: Run, since: float, others: Iterable[InjectedFault]) -> float:

@@ -131,7 +131,7 @@ VIOLATIONS = {
     "staleness": (history(*OLD_NEW, read(1, 4, 5), read(2, 6, 7)), "50.0% of 2 reads were stale, by up to 1.000 s"),
     "availability": (
         run(operations=[write(1, 7, 8), write(2, 9, 10, outcome="fail")], strikes=[KILL]),
-        "50.0% of 2 operations were answered, 50.0% were refused, 0.0% got no answer; at least 90.0%",
+        "50.0% of 2 operations during the faults were answered, 50.0% were refused, 0.0% got no answer; at least 90.0%",
     ),
     "latency": (history(write(1, 0, 0.50002)), "is 500.02 ms, more than 500.00 ms"),
     "messages": (

@@ -95,3 +95,8 @@ def test_a_probe_takes_the_prediction_away_and_a_short_run_the_measure():
 def test_a_pod_that_need_not_stay_back_is_neither_late_nor_timed(faults):
     finding, _ = play(faults)
     assert (finding.outcome, "outage" in finding.figures) == ("unknown", False)
+
+
+def test_nothing_is_predicted_while_the_cluster_recovers_from_an_earlier_fault():
+    finding, _ = play(f"{{kill: controller-manager-0, for: 1s, blocking: true}}, {{wait: 1s}}, {DELETE}", wait="25s")
+    assert (finding.outcome, finding.predictions, finding.figures["recreated"] > 3) == ("ok", {}, True)

@@ -3,6 +3,7 @@
 from collections import Counter
 from dataclasses import dataclass, field
 
+from capstan.checkers.registry import ManualCheckRequest
 from capstan.execution.runner import simulate
 from tests.capstan.checkers.oracle import drawing, limits, plants, promises
 from tests.capstan.checkers.oracle.tables import Tables
@@ -22,7 +23,8 @@ class Judged:
 
 def play(document):
     run = simulate(drawing.read(document), document["seed"])
-    assert run.meta.complete, run.meta.problem
+    # A run stops as soon as Raft's safety is violated.
+    assert run.meta.complete or promises.excuse_of(ManualCheckRequest("raft-safety"), run), run.meta.problem
     return run
 
 
@@ -41,6 +43,9 @@ def judge(seed):
 def judge_run(seed):
     document, judged = drawing.draw(seed), Judged()
     run = play(document)
+    if not run.meta.complete:
+        judged.counts["as in Kubernetes", "raft-safety"] += 1
+        return judged
     for request, finding in promises.findings(run, document):
         is_excused = finding.outcome == "violated" and promises.excuse_of(request, run)
         judged.counts["as in Kubernetes" if is_excused else finding.outcome, request.check] += 1

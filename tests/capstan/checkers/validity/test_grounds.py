@@ -200,7 +200,7 @@ def test_each_check_that_reads_registers_or_lists_is_known_to_rest_on_own_client
 
 def test_only_a_check_of_events_names_kinds():
     assert {name for name, needs in NEEDS.items() if needs.kinds} <= set(OF_EVENTS)
-    assert len(AT_THE_END) == 11
+    assert len(AT_THE_END) == 12
 
 
 def test_a_gap_counts_only_where_a_check_rests_on_it(content):
