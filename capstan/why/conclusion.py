@@ -68,11 +68,7 @@ class Explained(NamedTuple):
 
 
 def answer_of(subject: str, state: State, machines: Mapping[str, str]) -> Answer:
-    of_parts = [link for part in state.parts for link in (*part.losses, *part.links, *part.context)]
-    ends = [*state.links, *of_parts, *state.consequences]
-    fields = [link for part in state.parts for link in (*part.roots, part.route) if link is not None]
-    graph = Graph([*ends, *fields], state.lasts_at)
-    graph.drop_start(ends)
+    graph, ends = _graph_of(state)
     explained = _by_importance(Explained(part, _cause_of_part(part, graph, machines)) for part in state.parts)
     named = [link for each in explained for link in each.named_roots]
     links = graph.behind([*named, *ends])
@@ -94,6 +90,16 @@ def answer_of(subject: str, state: State, machines: Mapping[str, str]) -> Answer
     answer = Answer(subject, headline, tuple(steps), origin, tuple(fault.id for fault in faults), differences, roots)
     blamed = [_as_named(fault, graph, machines) for fault in blamed]
     return replace(answer, claims=tuple(_claims(state, links, blamed, machines)))
+
+
+def _graph_of(state: State) -> tuple[Graph, list[Link]]:
+    """Returns the graph of all that the state refers to, and the links from which its chains lead back."""
+    of_parts = [link for part in state.parts for link in (*part.losses, *part.links, *part.context)]
+    ends = [*state.links, *of_parts, *state.consequences]
+    fields = [link for part in state.parts for link in (*part.roots, part.route) if link is not None]
+    graph = Graph([*ends, *fields], state.lasts_at)
+    graph.drop_start(ends)
+    return graph, ends
 
 
 def _faults_among(links: Iterable[Link]) -> list[Fault]:

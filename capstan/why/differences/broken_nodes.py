@@ -30,7 +30,7 @@ def route_of(inquiry: Inquiry, pod: Object) -> tuple[Link, list[Link]] | None:
         return None
     keys = _lasting_taints(inquiry, pod, node, binding)
     then = inquiry.earlier(binding.time) if keys else None
-    was = then and then.objects.named(node)
+    was = None if then is None else then.objects.named(node)
     if then is None or was is None:
         return None
     taints = [taint for taint in views.taints(was) if taint["key"] in keys and taint["effect"] == "NoSchedule"]

@@ -177,7 +177,7 @@ def pause_of(inquiry: Inquiry, pod: Object) -> Link | None:
     starts = [noted for noted in _latest_of_containers(inquiry, pod).values() if noted.decision.rule in STARTS]
     hits = (fault for start in starts for fault in _own_hits(inquiry, pod, start))
     pause = next((fault for fault in hits if any(effect.kind == "stopped" for effect in fault.effects)), None)
-    return pause and fault_link(pause, POD + meta.key_of(pod))
+    return None if pause is None else fault_link(pause, POD + meta.key_of(pod))
 
 
 def _unknown_to_kubelet(inquiry: Inquiry, pod: Object, silent: list[Link]) -> Truth | None:

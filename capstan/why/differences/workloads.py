@@ -46,10 +46,7 @@ def _with_pods(inquiry: Inquiry, workload: Object, wanted: int, pods: Sequence[O
         if ready > wanted
         else f"{ready} of {counted(wanted, 'pod')} ready"
     )
-    of_pods = parts_of_pods(inquiry, active)
-    if of_pods and all(part.is_under_way for part in of_pods) and any(route_of(inquiry, pod) for pod in active):
-        # A kubelet rejects such a pod within a moment, and the controller makes the next one.
-        of_pods = [part for part in _failures(inquiry, workload, pods) if part.route] or of_pods
+    of_pods = _of_active(inquiry, workload, pods, active)
     lacking, outdated = wanted - len(active), len(older_pods(inquiry, workload, active))
     held = _of_controller(inquiry, workload, pods, lacking, outdated)
     held = [part for part in held if part.links or part.root or not of_pods]
@@ -63,6 +60,14 @@ def _with_pods(inquiry: Inquiry, workload: Object, wanted: int, pods: Sequence[O
     elif of_pods and ready >= wanted and len(active) == ready:
         text += f", but has {of_pods[0].has}"
     return Comparison(text, [*of_pods, *held])
+
+
+def _of_active(inquiry: Inquiry, workload: Object, pods: Sequence[Object], active: Sequence[Object]) -> list[Part]:
+    of_pods = parts_of_pods(inquiry, active)
+    if of_pods and all(part.is_under_way for part in of_pods) and any(route_of(inquiry, pod) for pod in active):
+        # A kubelet rejects such a pod within a moment, and the controller makes the next one.
+        return [part for part in _failures(inquiry, workload, pods) if part.route] or of_pods
+    return of_pods
 
 
 def _with_allowance(inquiry: Inquiry, workload: Object, pods: Sequence[Object], part: Part) -> Part:

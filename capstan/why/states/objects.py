@@ -234,6 +234,14 @@ def _node(causes: Causes, node: ObjectHistory, at: float) -> State:
         links = [link for key, write in writes for link in causes.closing(subject, key, write, at)]
         tainted = [Claim(subject, "tainted", at, key) for key in keys]
         return State(f"{name} has the taint {listed(list(tainting))}", links, lasts_at=at, claims=tainted)
+    return _sound_node(causes, node, at)
+
+
+def _sound_node(causes: Causes, node: ObjectHistory, at: float) -> State:
+    """Nothing is wrong with the node now, so this names what last was."""
+    subject, name, changes = node.subject, name_of(node.subject), causes.indexes.changes
+    readiness, revision = node.last(at, "created", "ready"), node.latest(at).change.revision
+    ready = [Claim(subject, "ready", at)]
     shortage = causes.indexes.decisions.last(subject, at, *_PAST_SHORTAGES)
     if shortage and (readiness is None or readiness.time < shortage.time):
         return State(
