@@ -56,7 +56,7 @@ Manner = Literal[
     "by kind of message",
     # pods
     "without grace",
-    # power cuts
+    "by another image",
     # refusals
     "for lack of space",
 ]

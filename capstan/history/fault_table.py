@@ -42,6 +42,10 @@ def _effect(fault: FaultRecord, kind: EffectKind, *, lingers: bool = False) -> E
     return Effect(kind, fault.targets, fault.since, until, lingers=lingers, manners=_manners(fault.args))
 
 
+def _idling(fault: FaultRecord) -> list[Effect]:
+    return [replace(_effect(fault, "ended"), manners=("by another image",))]
+
+
 def _manners(args: Mapping[str, object]) -> tuple[Manner, ...]:
     shape = args.get("shape")
     applies: Mapping[Manner, object] = {
@@ -288,7 +292,7 @@ NATURES: Mapping[str, Nature] = {
     "crashLoop": Nature("process", _restart, "crashed repeatedly", ending="made to crash repeatedly"),
     "killAfter": Nature("process", _kill),
     "stress": Nature("process", _just("strained")),
-    "idle": Nature("process", _just("ended"), ending="made idle"),
+    "idle": Nature("process", _idling, ending="made idle"),
     "ambush": Nature("process", _just("ambushed"), "was ambushed"),
     "poweroff": Nature(
         "machine", _power_off, "was powered off", words_by_way=_POWER_WORDS, ended_by=("poweron", "restart")

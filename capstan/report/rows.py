@@ -123,14 +123,18 @@ def _change(event: ObjectEvent, cluster: str) -> _Cells:
         subject = "/".join(filter(None, map(about.get, ("kind", "namespace", "name"))))
         facts |= {"object": subject, "type": obj.get("type", ""), "count": obj.get("count", 1)}
     elif event.kind == "EndpointSlice":
-        ready = (each for each in obj.get("endpoints") or () if each.get("conditions", {}).get("ready"))
-        facts["readyPods"] = [uid for each in ready if (uid := (each.get("targetRef") or {}).get("uid"))]
+        facts["readyPods"] = _ready_pods(obj)
     elif event.kind == "Lease":
         facts["holder"] = (obj.get("spec") or {}).get("holderIdentity") or ""
     name = meta.key_of(obj)
     if cluster != HUB:
         name, machine = f"{cluster}.{name}", machine and in_world(cluster, machine)
     return event.time, event.kind, name, event.type, machine, state, _ready(event), text, facts
+
+
+def _ready_pods(endpoint_slice: Mapping[str, Any]) -> list[str]:
+    ready = (each for each in endpoint_slice.get("endpoints") or () if each.get("conditions", {}).get("ready"))
+    return [uid for each in ready if (uid := (each.get("targetRef") or {}).get("uid"))]
 
 
 def _facts_of_pod(pod: Mapping[str, Any]) -> dict[str, Any]:

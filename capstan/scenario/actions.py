@@ -795,3 +795,5 @@ ACTIONS: Mapping[str, ActionSpec] = {
         },
     ),
 }
+DIVIDING = ("partition", "loss", "corrupt")
+"""These actions may deal the clients without `at` out over sides."""

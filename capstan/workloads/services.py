@@ -12,6 +12,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from capstan.scenario.actions import DIVIDING
 from capstan.scenario.model import Workload
 from capstan.scenario.semantics import walk_steps
 from capstan.workloads.client import OperationResult, Turn, WorkloadClient
@@ -32,8 +33,6 @@ Request = Callable[[WorkloadClient, Any, str], Awaitable[OperationResult]]
 INGRESS = ("kube-system", "kube-ingress")
 LINE = 64 * 1024
 """Bytes that the status line or a header of an answer may have at most."""
-_CUTS = ("partition", "loss", "corrupt")
-"""The actions that can deal clients out over sides."""
 _ROUTE_TIMEOUT = 2.0
 """Seconds for which the clients' start waits for the proxy of their node."""
 _ARRIVAL_TIMEOUT = 5.0
@@ -204,7 +203,7 @@ def _network(client: WorkloadClient) -> Network:
     plan, way = context.spec.addresses, _data_path(client)
     direct = plan.private or client.option("resolve", False) or client.workload.type == "tcp"
     # A cut has to know whose connection it is. Other runs are spared the time that an announcement takes.
-    direct |= not client.site and any(step.action in _CUTS for step in walk_steps(context.scenario.timeline))
+    direct |= not client.site and any(step.action in DIVIDING for step in walk_steps(context.scenario.timeline))
     is_member = context.cluster != HUB
     return RealNetwork(plan, way if direct else None, LINE, way if is_member else None)
 

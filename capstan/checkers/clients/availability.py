@@ -41,7 +41,7 @@ from capstan.history.run import Run
 from cluster.base.errors import REASONS
 from cluster.base.wording import counted
 
-_TIMES = {"all": "in the whole run", "fault": "during the faults", "aftermath": "from the first fault on"}
+_TIMES = {"fault": "during the faults", "aftermath": "from the first fault on"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,6 +146,8 @@ def _summary(run: Run, found: _Measurement, options: Options) -> str:
         describe_requests(run, found.requests, options),
         not (found.too_few or found.too_many or found.too_long),
     )
+    if is_ok and options["during"] == "all" and run.strikes:  # a verdict that holds has the share of the faults too
+        which += " in the whole run"
     held = sum(r.error == HELD_BACK for r in found.requests)
     if most is not None and answered > most and not found.too_many:
         in_time = percent(answered - found.late / len(found.requests), most)

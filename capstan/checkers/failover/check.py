@@ -409,6 +409,14 @@ def _renewals(run: Run, node: str) -> list[float]:
     return [event.time for event in observer_events(run, "Lease") if meta.key_of(event.object) == lease]
 
 
+def _due_steps(case: _NodeCase) -> list[FailoverStep]:
+    has_service = any(step.name.startswith("endpoint") and step.seconds is not None for step in case.steps)
+    steps = [step for step in case.steps if has_service or not step.name.startswith("endpoint")]
+    if case.timeline.is_announced:  # the node may be back before it is tainted
+        steps = [step for step in steps if step.name != "tainted" or (step.seconds or math.inf) <= case.loss.seconds]
+    return steps
+
+
 def _check_steps(
     run: Run,
     case: _NodeCase,
@@ -418,10 +426,7 @@ def _check_steps(
 ) -> None:
     """With a bound only the last step counts: the endpoints of the new pods, or without a Service the running pods."""
     fault, loss, is_announced = case.fault, case.loss, case.timeline.is_announced
-    has_service = any(step.name.startswith("endpoint") and step.seconds is not None for step in case.steps)
-    steps = [step for step in case.steps if has_service or not step.name.startswith("endpoint")]
-    if is_announced:  # the node may be back before it is tainted
-        steps = [step for step in steps if step.name != "tainted" or (step.seconds or math.inf) <= loss.seconds]
+    steps = _due_steps(case)
     watched, origin = _watched_after(run, case.origin), "the fault" if is_announced else "the last renewal"
     for step in steps:
         head = f"{loss.name} ({fault.name} at {fault.since:.1f} s): {step.name}"

@@ -340,7 +340,7 @@ def _new_images(run: Run) -> Iterator[tuple[float, str]]:
         if before and views.containers(before) != views.containers(event.object):
             yield event.time, meta.key_of(event.object)
     for fault in run.strikes:
-        for target in fault.targets if fault.action == "idle" else ():
+        for target in fault.targets if fault.was("by another image") else ():
             yield from ((time, target.removeprefix(POD)) for time in (fault.since, fault_end(fault, run)))
 
 

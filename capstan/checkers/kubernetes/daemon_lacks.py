@@ -62,9 +62,10 @@ def _machines_off(run: Run) -> dict[str, list[Window]]:
             for machine in {machine_of(run, name) for name in effect.targets}:
                 found[machine].append((effect.since, effect.until))
     # A `leave` has no effects if it could not delete the Node, although it has removed the machine before that.
-    failed = [(fault.since, fault_end(fault, run)) for fault in run.strikes if fault.error and fault.action == "leave"]
+    failed = [(fault.since, fault_end(fault, run)) for fault in run.strikes if fault.error]
+    started = {host: time for time, host, _, _ in journal_events(run, "containers")} if failed else {}
     for time, host, _, _ in journal_events(run, "crash") if failed else ():
-        if host.startswith("kubelet-") and in_any_window(time, failed):
+        if host.startswith("kubelet-") and in_any_window(time, failed) and started.get(host, 0.0) < time:
             found[machine_of(run, host)].append((time, math.inf))
     return found
 

@@ -11,6 +11,7 @@ from capstan.checkers.validity.partition_sides import (
     WITHOUT_MACHINE,
     asks_pods,
     has_only_hosts,
+    is_isolation,
     listed_sides,
     side_of_client,
 )
@@ -41,7 +42,7 @@ def places_of(run: Run, *, only_control_plane: bool) -> Places | None:
             continue
         for client in clients:
             if cut.place_of(client.client):
-                rules[_ISOLATED if cut.action == "isolate" and asks_pods(run, client) else _DEALT] = None
+                rules[_ISOLATED if is_isolation(cut) and asks_pods(run, client) else _DEALT] = None
         sentence = _where(run, cut, clients)
         where.append(f"During `{cut.name}`, {sentence}." if cuts[1:] else f"{capitalized(sentence)}.")
         remarks.update(dict.fromkeys(_bridges(run, cut)))

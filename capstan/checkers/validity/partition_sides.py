@@ -83,7 +83,7 @@ def sides_of(run: Run, application: Application | None, *, judges_data: bool) ->
 def _with_cause(sides: Sides, cut: InjectedFault, operations: Sequence[Operation], *, of_pods: bool) -> Sides:
     """Returns the sides with the reason why some had no clients, on which the remedy depends."""
     unplaced = [o for o in _one_of_each_site(operations) if not o.site]
-    if of_pods and cut.action == "isolate":  # it deals out none of these clients, and `at` can put none beside a pod
+    if of_pods and is_isolation(cut):  # it deals out none of these clients, and `at` can put none beside a pod
         return replace(sides, are_chosen=not unplaced or all(name.startswith(POD) for name in cut.targets))
     dealt = Counter(workload_of(o) for o in unplaced if cut.place_of(o.client))
     are_few = bool(dealt) and max(dealt.values()) < len(cut.groups)
@@ -114,6 +114,11 @@ def why_side_is_empty(run: Run, site: str) -> str:
             if site in (side_name(run, side, number), f"side {number}") and has_only_hosts(run, side):
                 return f"no client was on the side of {listed_sides([side])}, {WITHOUT_MACHINE}"
     return ""
+
+
+def is_isolation(cut: InjectedFault) -> bool:
+    """It has only its small side as its targets."""
+    return cut.targets == cut.groups[0]
 
 
 def has_only_hosts(run: Run, side: Names) -> bool:
@@ -187,8 +192,7 @@ def side_of_client(run: Run, cut: InjectedFault, operation: Operation) -> Names 
     if (index := side_index(run, cut, operation)) is not None:
         return cut.groups[index]
     # Earlier releases recorded no places. What they isolated lost the connections from outside of the cluster too.
-    isolates = cut.targets == cut.groups[0]
-    return cut.groups[1] if isolates and not operation.site and asks_pods(run, operation) else None
+    return cut.groups[1] if is_isolation(cut) and not operation.site and asks_pods(run, operation) else None
 
 
 def _side_with(cut: InjectedFault, name: str) -> Names | None:

@@ -332,9 +332,7 @@ def test_a_bad_request_has_one_name_and_one_count(outcome):
     bad = sum(o.outcome != "ok" for o in run.operations)
     verdict = evaluate(run, [ManualCheckRequest("availability", {"atLeast": "99%"})])
     text, page = summary(run, verdict), read_page(render_report(run, verdict)).text
-    assert verdict.reason.endswith(
-        f" requests in the whole run were answered, {bad} failed; at least 99.0% must be answered"
-    )
+    assert verdict.reason.endswith(f" requests were answered, {bad} failed; at least 99.0% must be answered")
     assert len(verdict.reason) < 100
     for report in (text, page):
         assert set(re.findall(r"([\d.%]+)(?: of \d+ requests)? failed", report)) - {"0"} == {str(bad)}
