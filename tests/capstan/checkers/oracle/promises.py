@@ -66,10 +66,12 @@ def _lying_disks(request, run):
 
 
 def _stale_member(request, run):
-    """etcd promises no session guarantee for serializable reads, and a member that restarts is behind for a moment."""
-    ended = {name for fault in run.strikes for effect in fault.effects_of("ended") for name in effect.targets}
-    is_session = request.check in (*GUARANTEES, "serializable-sessions")
-    return is_session and bool(ended & _members(run)) and _holds(run, request.check, mode="linearizable")
+    """etcd promises no session guarantee for serializable reads, and a fault on the masters leaves a member behind."""
+    if request.check not in (*GUARANTEES, "serializable-sessions"):
+        return False
+    timers = ManagerTimers(run, slack=0)
+    is_behind = any(timers.is_disturbed(effect.since) for fault in run.strikes for effect in fault.effects)
+    return is_behind and _holds(run, request.check, mode="linearizable")
 
 
 def _deleted_node(request, run):
