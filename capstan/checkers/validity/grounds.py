@@ -127,7 +127,7 @@ class Grounds:
         if finding.open_until and "settle" in self._recorded.meta.phases:
             return _needed_settle(finding, self._recorded, "the run ended before the check could judge everything")
         if needs.after:
-            return successors.gap_of(self._recorded, needs.after)
+            return successors.doubt_or_detail(self._recorded, needs.after)
         if not needs.requests:
             return None
         cluster = case.options.values.get("cluster")

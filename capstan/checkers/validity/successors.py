@@ -13,7 +13,7 @@ from capstan.checkers.failover.lost_hosts import leader_timeout, losses_of_leade
 from capstan.checkers.failover.timeline import predict_steps
 from capstan.checkers.fault_windows import hitting
 from capstan.checkers.object_checks import observer_events
-from capstan.checkers.validity.gaps import Gap, gap
+from capstan.checkers.validity.gaps import Detail, Gap, gap
 from capstan.checkers.work.timers import WAITS, longest_node_loss
 from capstan.history.effects import NOT_RUNNING
 from capstan.history.run import InjectedFault, Run
@@ -27,7 +27,7 @@ _OF_LEADERS = {
 """Each succession of leaders has their roles, and its event in words."""
 
 
-def gap_of(run: Run, succession: Succession) -> Gap | None:
+def doubt_or_detail(run: Run, succession: Succession) -> Gap | Detail | None:
     # A drawn fault is meant to be too short at times.
     faults = [fault for fault in hitting(run) if fault.did("cut", *NOT_RUNNING) and not fault.may_miss]
     if not faults or run.meta.tests or run.members:
@@ -39,7 +39,7 @@ def gap_of(run: Run, succession: Succession) -> Gap | None:
     return _too_short(event, needed) if needed else None
 
 
-def _without_eviction(run: Run) -> Gap | None:
+def _without_eviction(run: Run) -> Gap | Detail | None:
     began, _ = run.meta.phases.get("timeline", (0.0, 0.0))
     later = (event for event in observer_events(run, "Pod") if event.time >= began)
     if any(event.type == "DELETED" or meta.deleting(event.object) for event in later):
@@ -48,8 +48,7 @@ def _without_eviction(run: Run) -> Gap | None:
     _, needed = predict_steps(timing)["evicted"]
     if timing.eviction_interval != OFF and 0 < longest_node_loss(run) < needed:
         return _too_short(WAITS["toleration-time"].event, needed)
-    why = "no pod was evicted or deleted, and the check is about what follows that"
-    return Gap("risk", f"{why}; `delete` one of the pods during the fault, or leave out this check")
+    return Detail("nothing-moved", "no pod had to move, since none was evicted or deleted")
 
 
 def _unexpired_timeout(run: Run, role: str, faults: list[InjectedFault]) -> float:

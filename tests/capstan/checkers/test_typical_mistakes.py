@@ -154,7 +154,6 @@ LEADER = "{moveLeader: store-0, mayMiss: true}, "
 IDENTITY = "one-running-pod-per-identity"
 EXPERIMENTS = {
     "no eviction yet": (places.experiment(places.cut("isolate: worker-0"), checks=IDENTITY), "fault-too-short"),
-    "no node lost": (places.experiment(places.cut("worker-0 | worker-1"), "worker-0", IDENTITY), "risk"),
     "no election yet": (
         places.store(places.cut("isolate: leader:store", 0.11), checks="one-leader-per-term"),
         "fault-too-short",
@@ -167,7 +166,7 @@ EXPERIMENTS = {
 
 
 @pytest.mark.slow
-@pytest.mark.fast(mistake="no node lost")
+@pytest.mark.fast(mistake="no eviction yet")
 @pytest.mark.parametrize("mistake", EXPERIMENTS)
 def test_a_fault_that_fell_short_is_a_gap_unless_the_scenario_names_its_purpose(mistake):
     text, key = EXPERIMENTS[mistake]
@@ -175,6 +174,12 @@ def test_a_fault_that_fell_short_is_a_gap_unless_the_scenario_names_its_purpose(
     case, verdict = play(scenario, 0)
     assert (verdict.outcome, gap_keys(verdict)) == ("unknown", (key,))
     assert key not in gap_keys(evaluate(with_meta(case, tests=("catching-up",)), scenario.checks))
+
+
+@pytest.mark.slow
+def test_a_check_of_successors_holds_where_no_node_was_lost():
+    verdict = places.verdict_of(places.experiment(places.cut("worker-0 | worker-1"), "worker-0", IDENTITY))
+    assert (verdict.outcome, detail_keys(verdict)[0]) == ("holds", "nothing-moved")
 
 
 @pytest.mark.slow

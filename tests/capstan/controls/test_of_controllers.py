@@ -198,7 +198,8 @@ def test_an_await_that_ends_before_the_loss_is_noticed_tests_no_replacement():
 @pytest.mark.parametrize("fault", ["poweroff: master-0", "kill: kubelet-1"])
 def test_no_reaction_is_demanded_where_healing_restores_the_steady_state(fault):
     timeline = f"[wait: 1s, {{{fault}, for: 4s, blocking: true}}, await: deployment nginx ready = 2]"
-    verdict = with_controls(experiment([NGINX, AGENT], "deployment nginx ready = 2", timeline, USUAL, workload=HTTP))
+    checks = USUAL.replace("one-running-pod-per-identity", "bound-once")  # no loss is long enough for an eviction
+    verdict = with_controls(experiment([NGINX, AGENT], "deployment nginx ready = 2", timeline, checks, workload=HTTP))
     assert verdict.outcome == "holds", verdict.reason
     assert {result.outcome for result in verdict.controls} <= {"tested", "uncontrolled"}
 
