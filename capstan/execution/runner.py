@@ -99,6 +99,8 @@ class Runner:
         """This callback runs at each checkpoint (branching.py), and may call `continue_as`."""
         self.in_place_of_timeline: Callable[[], Awaitable[None]] | None = None
         """A replay carries out its own inputs, at fixed times."""
+        self.earliest_ends: dict[str, float] = {}
+        """A replay makes its healing and its settling last at least until these times of the world."""
         self._machines: dict[Address, str] = {}
         self._kept = keeper_for(self.context)
         self._complete = False
@@ -140,15 +142,21 @@ class Runner:
         if not self._has_halted():
             async with self._unless_broken(is_healing=True):
                 await self._heal()
+        await self._fill_phase("healing")
         if not self.log.problem:
             async with self._unless_broken():
                 await self._settle()
             if self._rules is not None:
                 await self._rules.stop()
             self._complete = not self.log.problem
+        await self._fill_phase("settle")
         await self._end()
         if self._complete and self.context.recordings:
             await self._try_states()
+
+    async def _fill_phase(self, phase: str) -> None:
+        if (left := self.earliest_ends.get(phase, 0.0) - self.world.time()) > 0:
+            await asyncio.sleep(left)
 
     async def _until_healing(self) -> None:
         if self._rules is not None:

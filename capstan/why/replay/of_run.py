@@ -74,6 +74,9 @@ class RunRecording:
                 late = world.time() - self._began if end > self._began else 0.0
                 placements.follow([each for each in self.inputs.placements if each[0] >= self._began], late)
                 chances = [chance for chance in self.inputs.chances if chance.time >= self._began]
+                # The runner knows none of the repeated faults, so it would not wait for the recovery from them, and
+                # would stop its clients and its record of the objects too early.
+                runner.earliest_ends = {name: until + late for name, (_, until) in self._meta.phases.items()}
                 start(world, repeater.repeat(inputs, chances, late))
                 await asyncio.sleep(self._ended - self._began)
 

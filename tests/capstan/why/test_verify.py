@@ -304,6 +304,19 @@ def test_a_cut_from_members_that_are_down_is_no_root_of_a_failed_operation():
     assert {len(answer.roots) for answer in answers} == {1}
 
 
+def test_the_replay_of_a_run_lasts_through_the_recovery_that_the_original_has_waited_for(tmp_path):
+    scenario = {
+        "capstan": 1,
+        "cluster": {"masters": 1, "workers": 2, "objects": [web(2)]},
+        "steadyState": ["deployment web ready = 2"],
+        "timeline": [{"poweroff": "worker-0"}, {"wait": "25s"}],
+        "checks": ["faults-hit"],
+    }
+    (path := tmp_path / "lost.yaml").write_text(json.dumps(scenario))
+    result = capstan.run(path)
+    assert verdicts(result.why("deployment/web", verify=True)) == {result.run.strikes[0].id: "confirmed"}
+
+
 # ── own hosts ────────────────────────────────────────────────────────────────────────────────────────────────
 
 TICKETS = """
