@@ -8,6 +8,7 @@ from capstan.why.causes import MAX_ALIKE
 from capstan.why.chain import Link, Part
 from capstan.why.differences.inquiry import Comparison, Inquiry
 from capstan.why.differences.manifest import Place, missing, place_of, root_at
+from capstan.why.differences.stale_taints import awaiting_removal
 from capstan.why.differences.waits import named_or_stand_in
 from capstan.why.indexes.changes import Write, kind_of
 from capstan.why.indexes.objects import Object, subject
@@ -16,6 +17,7 @@ from capstan.why.words import title
 from cluster.api import meta, views
 from cluster.api.policy import disruption
 from cluster.base.wording import counted, listed
+from cluster.config.node_hosts import CONTROL_PLANE_ROLE, kubelet_of
 
 _REFUSED = "eviction-refused"
 _WORKLOADS = ("Deployment", "StatefulSet", "ReplicaSet", "ReplicationController", "DaemonSet")
@@ -117,8 +119,20 @@ def refusals_of(inquiry: Inquiry, budget: str) -> list[Part]:
     return [part for pod in filter(None, map(inquiry.objects.named, pods)) for part in refused_eviction(inquiry, pod)]
 
 
+def _only_stale_taints(inquiry: Inquiry, node: Object) -> list[Link]:
+    """Returns why no manager opens a node that nothing else keeps closed. A master always has its role's taint."""
+    keys = dict.fromkeys(taint["key"] for taint in views.taints(node) if taint["key"] != CONTROL_PLANE_ROLE)
+    waits = [awaiting_removal(inquiry, node, key) for key in keys]
+    is_sound = views.node_ready(node) and not views.node_unschedulable(node)
+    if not is_sound or not all(waits) or inquiry.causes.blocked(kubelet_of(meta.name_of(node)), inquiry.at):
+        return []
+    return waits[0] if waits else []
+
+
 def compare_node(inquiry: Inquiry, node: Object) -> Comparison:
     state, name = object_state(inquiry.causes, subject(node), inquiry.at), meta.name_of(node)
+    if stale := _only_stale_taints(inquiry, node):
+        return Comparison(state.text, [Part("to take new pods", "a taint whose reason is over", stale)])
     if not views.node_unschedulable(node) or not views.node_ready(node):
         return Comparison(state.text)
     pods = [pod for pod in inquiry.objects.list("Pod") if views.pod_node(pod) == name]

@@ -19,6 +19,7 @@ from capstan.why.differences.manifest import (
     root_at,
     root_at_volumes,
 )
+from capstan.why.differences.stale_taints import awaiting_removal
 from capstan.why.indexes.changes import Write
 from capstan.why.indexes.objects import Object, subject
 from capstan.why.indexes.returns import CORDON
@@ -186,10 +187,18 @@ def _closings(inquiry: Inquiry, pod: PodInfo, nodes: Sequence[NodeInfo]) -> _Clo
         if cordon is not None and _is_of_drain(inquiry, cordon):
             evicting.add(CORDON)
         writes = sorted((key not in evicting, write.time, key) for key, write in by_key.items() if write is not None)
-        links = [link for *_, key in writes for link in inquiry.causes.closing(name, key, by_key[key], inquiry.at)]
+        links = _keeping_closed(inquiry, node, {key: by_key[key] for *_, key in writes})
         found.decisive.extend(links[:1])
         found.others.extend(links[1:])
     return found
+
+
+def _keeping_closed(inquiry: Inquiry, node: Object, writes: Mapping[str, Write | None]) -> list[Link]:
+    """A manager that does not work is the cause only if it could open the node, by taking off all these taints."""
+    stale = {key: awaiting_removal(inquiry, node, key) for key in writes}
+    lasting = (key for key in writes if not stale[key])
+    links = [link for key in lasting for link in inquiry.causes.closing(subject(node), key, writes[key], inquiry.at)]
+    return links or next(iter(stale.values()), [])
 
 
 def _is_of_drain(inquiry: Inquiry, cordon: Write) -> bool:
@@ -209,7 +218,12 @@ def _lasting_pressure(inquiry: Inquiry, links: Sequence[Link]) -> list[Link]:
     refusals = (link.step for link in links if link.step.rule == "pod-unschedulable")
     closed = (pair for step in refusals for pair in step.facts.get("closed", {}).items())
     text = "reports the pressure until the shortage has been over for its evictionPressureTransitionPeriod"
-    kubelets = [kubelet_of(node) for node, taint in closed if taint.endswith("-pressure")]
+    pressed = (
+        (inquiry.objects.get("Node", "", node), node, taint) for node, taint in closed if taint.endswith("-pressure")
+    )
+    kubelets = [
+        kubelet_of(name) for node, name, taint in pressed if not (node and awaiting_removal(inquiry, node, taint))
+    ]
     return [derived(Step(inquiry.at, kubelet, text, "pressure-lasts")) for kubelet in kubelets]
 
 

@@ -12,6 +12,7 @@ from capstan.why.differences.inquiry import Comparison, Inquiry
 from capstan.why.differences.manifest import missing, place_of, root_at, template_of
 from capstan.why.differences.pods import parts_of_pods
 from capstan.why.differences.revisions import older_pods
+from capstan.why.differences.stale_taints import awaiting_removal
 from capstan.why.differences.waits import recorded_waits
 from capstan.why.indexes.changes import Write
 from capstan.why.indexes.decisions import TAKEOVERS
@@ -189,6 +190,8 @@ def compare_daemonset(inquiry: Inquiry, daemonset: Object) -> Comparison:
     covered = {name for name, fit in fits.items() if fit.should_run or (fit.should_continue and name in taken)}
     text, parts, _ = _with_pods(inquiry, daemonset, len(covered), pods)
     parts = [_with_allowance(inquiry, daemonset, pods, part) for part in parts]
+    if waits := _on_other_nodes(inquiry, daemonset, covered, taken):
+        return Comparison(f"{text}, but none on {listed(sorted(covered - taken))}", [*parts, *waits])
     left_out = [node for node in nodes if meta.name_of(node) not in covered]
     tainted = [node for node in left_out if _is_selected(daemonset["spec"]["template"], node)]
     reasons = _tainted_nodes(inquiry, daemonset, tainted)
@@ -198,6 +201,14 @@ def compare_daemonset(inquiry: Inquiry, daemonset: Object) -> Comparison:
     if left_out and not covered and not tainted:
         return Comparison(f"{title(subject(daemonset))} has no pod", [*parts, *reasons])
     return _leaving_out(Comparison(text, parts), reasons, tainted, left_out)
+
+
+def _on_other_nodes(inquiry: Inquiry, daemonset: Object, covered: set[str], taken: set[str]) -> list[Part]:
+    """Where the number of pods is right, only their nodes show that the controller has work left."""
+    bare = covered - taken
+    if not bare or len(taken) != len(covered):
+        return []
+    return _held_back(inquiry, daemonset, Part("a pod on each node", "pods on other nodes", count=len(bare)), 0)
 
 
 def _leaving_out(
@@ -226,17 +237,19 @@ def _is_selected(template: Object, node: Object) -> bool:
     return template["spec"].get("nodeName") in (None, "", meta.name_of(node)) and views.node_matches(template, node)
 
 
+def _keeping_taint(inquiry: Inquiry, node: Object, key: str) -> list[Link]:
+    write = inquiry.causes.indexes.changes.tainting(subject(node), meta.revision_of(node), key)
+    return awaiting_removal(inquiry, node, key) or inquiry.causes.closing(subject(node), key, write, inquiry.at)
+
+
 def _tainted_nodes(inquiry: Inquiry, daemonset: Object, nodes: Sequence[Object]) -> list[Part]:
     tolerations = daemonset_pods.with_standard_tolerations(daemonset["spec"]["template"]["spec"])
     by_key: dict[str, list[Object]] = {}
     for node in nodes:
         by_key.setdefault((views.untolerated_taint(views.taints(node), tolerations) or {})["key"], []).append(node)
-    parts, changes = [], inquiry.causes.indexes.changes
+    parts = []
     for key, alike in by_key.items():
-        writes = {
-            subject(node): changes.tainting(subject(node), meta.revision_of(node), key) for node in alike[:MAX_ALIKE]
-        }
-        links = [link for node in writes for link in inquiry.causes.closing(node, key, writes[node], inquiry.at)]
+        links = [link for node in alike[:MAX_ALIKE] for link in _keeping_taint(inquiry, node, key)]
         root = placement.untolerated(inquiry, template_of(inquiry, daemonset), alike, tolerations)
         part = Part("a pod on each node", "none on these", links, root)
         parts.append(replace(part, count=len(alike)))
