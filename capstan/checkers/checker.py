@@ -1,7 +1,7 @@
 """What a check is, what it finds in a run, and the verdict over a run that its checks' findings add up to."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Literal, NamedTuple
 
 from capstan.checkers.options import Option, Options
@@ -81,6 +81,10 @@ class Finding:
     """These are the times until which the run would have had to go on, one for each thing that was left unjudged."""
     units: Mapping[str, str] = field(default_factory=dict, compare=False)
     """The units that an own check has stated for some of its `figures`."""
+
+    def lacking(self, gap: Gap) -> Finding:
+        """Returns it as unknown because of this gap."""
+        return replace(self, outcome="unknown", summary=gap.why, missing=gap.key, facts=gap.facts)
 
     @property
     def gap(self) -> Gap:

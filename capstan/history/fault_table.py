@@ -42,6 +42,11 @@ def _effect(fault: FaultRecord, kind: EffectKind, *, lingers: bool = False) -> E
     return Effect(kind, fault.targets, fault.since, until, lingers=lingers, manners=_manners(fault.args))
 
 
+def may_have_removed(fault: FaultRecord) -> bool:
+    """A `leave` has no effects if it could not delete the Node, although it has removed the machine before that."""
+    return bool(fault.error) and fault.action == "leave"
+
+
 def _idling(fault: FaultRecord) -> list[Effect]:
     return [replace(_effect(fault, "ended"), manners=("by another image",))]
 

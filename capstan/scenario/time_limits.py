@@ -6,8 +6,9 @@ node are replaced after 6 minutes, a disk is taken from it after 6 more, and a c
 from dataclasses import replace
 
 from capstan.scenario.actions import ACTIONS
-from capstan.scenario.model import Scenario, SteadyState, Step
+from capstan.scenario.model import CheckSpec, Scenario, SteadyState, Step
 from capstan.scenario.semantics import minimum_duration, walk_steps
+from cluster.base.units import parse_duration
 from cluster.config import timers
 
 _REACTION = 900.0
@@ -18,45 +19,69 @@ _EVICTION = 300.0
 """A drain waits for grace periods, and for the replacements that a budget demands."""
 _REPLACEMENT = 30.0
 """Seconds in which the replacement of an evicted pod usually becomes ready."""
+OUTLASTED = {
+    "availability": ("within",),
+    "staleness": ("atMost",),
+    "failover": ("within",),
+    "elections": ("leaderless", "longest"),
+    "daemonset-coverage": ("within",),
+}
+"""The limits that a run keeps for certain if its faults are shorter."""
+_AFTER = {
+    "failover": "role",
+    "elections": "role",
+    "one-leader-per-term": "store",
+    "leader-completeness": "store",
+    "one-holder-per-lease": "lease",
+    "one-running-pod-per-identity": "node",
+    "one-writer-per-volume": "node",
+}
+"""The checks that need a successor, with what must be lost for that. A "role" is named by the check's options."""
+_OVERRUN = 2.0
+"""Seconds by which a fault outlasts a limit, so that a client has asked meanwhile."""
 _UNSTATED_STEP, _UNSTATED_STEADY = Step("", ""), SteadyState()
 
 
 def with_time_limits(scenario: Scenario, profile: str) -> Scenario:
     """Returns the scenario as it runs in a cluster with this profile."""
+    if awaits_reaction(scenario):
+        needed = max(_seconds_needed(check, scenario, profile) for check in scenario.checks)
+        scenario = replace(scenario, seconds=max(scenario.seconds, minimum_duration(scenario.timeline) + needed))
     if profile == "fast":
         return scenario
-    if awaits_failover(scenario):
-        seconds = minimum_duration(scenario.timeline) + _failover_seconds(scenario, profile)
-        scenario = replace(scenario, seconds=max(scenario.seconds, seconds))
     return replace(
         scenario, steady=_steady(scenario.steady), warm_up=_steps(scenario.warm_up), timeline=_steps(scenario.timeline)
     )
 
 
-def awaits_failover(scenario: Scenario) -> bool:
-    """Returns whether the file asks about a failover, and leaves open for how long its faults last."""
+def awaits_reaction(scenario: Scenario) -> bool:
+    """Returns whether the file asks about a reaction, and leaves open for how long its faults last."""
     if scenario.states_duration or scenario.nemesis is not None:
         return False
     steps = list(walk_steps(scenario.timeline))
     if any(step.action in ("heal", "await") for step in steps):
         return False
     has_open_fault = any(ACTIONS[step.action].reversible and not step.lasting and not step.until for step in steps)
-    return has_open_fault and any(check.check == "failover" for check in scenario.checks)
+    return has_open_fault and any(each.check in (*OUTLASTED, *_AFTER) for each in scenario.checks)
 
 
-def _failover_seconds(scenario: Scenario, profile: str) -> float:
-    timing, needed = timers.timing_for(profile, scenario.shape.timers), 0.0
-    for check in scenario.checks:
-        if check.check != "failover":
-            continue
-        if check.options.get("workload"):
-            delay, margin = timers.NODE_EVICTED, _REPLACEMENT
-        elif check.options.get("role", "store") == "store":
-            delay, margin = timers.STORE_ELECTED, 0.0
-        else:
-            delay, margin = timers.LEADER_REPLACED, timing.leader_retry
-        needed = max(needed, margin + sum(count * timers.value_of(timing, name) for name, count in delay.items()))
-    return needed
+def _seconds_needed(check: CheckSpec, scenario: Scenario, profile: str) -> float:
+    """Returns for how long a fault has to last until this check could fail."""
+    stated = (check.options.get(name) for name in OUTLASTED.get(check.check, ()))
+    limit = max((parse_duration(each) + _OVERRUN for each in stated if each is not None), default=0.0)
+    lost = _AFTER.get(check.check)
+    if lost is None or profile == "fast":
+        return limit
+    if lost == "role":
+        lost = "store" if check.options.get("role", "store") == "store" else "lease"
+    timing = timers.timing_for(profile, scenario.shape.timers)
+    if lost == "node" or check.options.get("workload"):
+        delay, margin = timers.NODE_EVICTED, _REPLACEMENT
+    elif lost == "store":
+        delay, margin = timers.STORE_ELECTED, 0.0
+    else:
+        delay, margin = timers.LEADER_REPLACED, timing.leader_retry
+    return max(limit, margin + sum(count * timers.value_of(timing, name) for name, count in delay.items()))
 
 
 def _steady(steady: SteadyState) -> SteadyState:

@@ -42,7 +42,7 @@ from capstan.scenario.sections import (
     WORKLOAD,
     WORKLOADS,
 )
-from capstan.scenario.time_limits import awaits_failover
+from capstan.scenario.time_limits import awaits_reaction
 from cluster.base.units import format_duration, format_number, format_share, format_size
 from cluster.config.cluster_names import HUB
 from cluster.config.timers import as_written
@@ -119,7 +119,7 @@ def scenario_to_dict(scenario: Scenario) -> dict[str, Any]:
         result["timeline"] = [step_to_dict(s) for s in scenario.timeline]
     if scenario.choices:
         result["choices"] = [choice.to_data() for choice in scenario.choices]
-    if not awaits_failover(scenario):
+    if not awaits_reaction(scenario):
         result["duration"] = format_duration(scenario.seconds)
     if not scenario.waits_for_checks:
         result["settle"] = format_duration(scenario.settle)

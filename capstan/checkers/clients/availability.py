@@ -173,8 +173,10 @@ def describe_requests(run: Run, requests: Sequence[Request], options: Options) -
     noun = "requests" if all(o.asks_service for o in operations) else "operations"
     words = [str(len(operations)), options["mode"], options["kind"], noun]
     words += ["of", options["workload"]] if options["workload"] else []
-    if site:
-        words += ["in the" if site in ("majority", "minority") else "on" if site.startswith("side ") else "at", site]
+    if site in ("majority", "minority"):
+        words += ["in the", site]
+    elif site:
+        words += ["on" if site.startswith("side ") else "at", site]
     elif during == "partition":
         words.append(place_of_clients(run, operations))
     words.append(_TIMES.get(during, "") if run.strikes else "")

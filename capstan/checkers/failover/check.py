@@ -96,6 +96,7 @@ class _FailoverReport:
     lacking: set[str] = field(default_factory=set)
     open_until: list[float] = field(default_factory=list)
     gap: Gap | None = None
+    excuse: Gap | None = None
 
     def add(self, sentence: str, late: bool) -> None:
         self.sentences.append(sentence)
@@ -141,13 +142,15 @@ def _check_failover(run: Run, options: Options) -> Finding:
         _check_leader_failover(run, options, report)
     if not report.looked_at:
         finding = nothing_to_check(NAME, what)
-        if report.gap:
-            return replace(finding, summary=report.gap.why, missing=report.gap.key, facts=report.gap.facts)
+        if report.excuse:
+            return finding.lacking(report.excuse)
         return replace(finding, summary=f"nothing to check: {report.excuses[0]}") if report.excuses else finding
     finding = Finding(NAME, "ok", report.sentences[-1], report.looked_at, report.sentences, {}, report.figures)
     finding = replace(finding, predictions=report.predictions)
     if report.late:
         return replace(finding, outcome="violated", summary=report.late[0], hosts=report.hosts)
+    if report.undecided and report.gap:
+        return finding.lacking(report.gap)
     if report.undecided:
         return replace(finding, outcome="unknown", summary=report.undecided[0], open_until=report.open_until)
     return finding
@@ -167,6 +170,8 @@ def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) 
             bound = _election_due(run, role, fault, since, old) - since if within is None else within
             _report_no_election(head, report, is_late=_watched_after(run, since) > bound)
             report.open_until.append(since + bound)
+            if within is not None and _healing_after(run, since) < since + within:
+                report.gap = _healed_first(f"{head}; no new leader was elected", fault, within)
             continue
         took = after[0] - since
         report.hosts.append(after[1])
@@ -174,17 +179,27 @@ def _check_leader_failover(run: Run, options: Options, report: _FailoverReport) 
         report.record_max("seconds", took if after[0] <= healed else None)
         sentence = f"{head}; {after[1]} was elected {took:.3f} s later"
         if after[0] > healed:
-            sentence += ", but only after the timeline had ended and its faults were healed, so that is no measure"
-        writes = (o for o in run.operations if is_acknowledged_write(o) and o.workload not in run.meta.own_clients)
-        write = min((o.end for o in writes if o.start > since), default=None)
-        is_measured = role == "store" and write is not None and write <= healed
-        report.record_max("firstWrite", write - since if write is not None and is_measured else None)
-        if role == "store" and write is not None:
-            sentence += f", and the first write was acknowledged after {write - since:.3f} s"
+            sentence += ", only after the end of the timeline had healed its faults"
+        sentence += _first_write(run, since, healed, report) if role == "store" else ""
         is_late = within is not None and took > within
         report.add(f"{sentence} (expected: an election within {within:g} s)" if is_late else sentence, is_late)
         if after[0] > healed > since + leader_timeout(run, role, since):  # the faults have kept it from its time
-            report.undecided.append(sentence)
+            report.undecided.append(f"{sentence}; state a limit with `within`, and let the faults outlast it")
+            report.gap = None if within is None else _healed_first(sentence, fault, within)
+
+
+def _first_write(run: Run, since: float, healed: float, report: _FailoverReport) -> str:
+    """Records when the store took a write again, and returns a clause on that."""
+    writes = (o for o in run.operations if is_acknowledged_write(o) and o.workload not in run.meta.own_clients)
+    write = min((o.end for o in writes if o.start > since), default=None)
+    report.record_max("firstWrite", write - since if write is not None and write <= healed else None)
+    return "" if write is None else f", and the first write was acknowledged after {write - since:.3f} s"
+
+
+def _healed_first(seen: str, fault: InjectedFault, within: float) -> Gap:
+    seconds = math.floor(within) + 1
+    why = f"{seen}, and `{fault.name}` was healed before the limit of {within:g} s"
+    return gap("fault-too-short", f"{why}; give each fault `for: {seconds}s`", seconds=seconds)
 
 
 def _election_due(run: Run, role: str, fault: InjectedFault, since: float, old: str) -> float:
@@ -249,7 +264,7 @@ def _suspects(run: Run, role: str, elections: Sequence[Election], report: _Failo
             is_likely = bool(losses) or fault.did("made leader", "removed")
             yield _LostLeadership(fault, since, old, after, _Cause.LIKELY if is_likely else _Cause.POSSIBLE)
         elif losses:
-            report.gap = _unreplaced(losses[0], timeout)
+            report.excuse = _unreplaced(losses[0], timeout)
 
 
 def _is_within(time: float, windows: Iterable[Window]) -> bool:
@@ -302,6 +317,7 @@ def _check_workload_failover(run: Run, selector: PodSelector, options: Options, 
                 report.hosts += [loss.name, *sorted(timeline.new_nodes), *struck_by([fault])]
                 predicted = _predictions(run, case)
                 _check_steps(run, case, predicted, options["within"], report)
+                _doubt_healed_node(run, case, options["within"], report)
                 _record_node_outage(run, selector, case, predicted, report)
 
 
@@ -407,6 +423,16 @@ def _renewals(run: Run, node: str) -> list[float]:
     """Returns the times at which the node renewed its Lease."""
     lease = f"{NODE_LEASE_NAMESPACE}/{node}"
     return [event.time for event in observer_events(run, "Lease") if meta.key_of(event.object) == lease]
+
+
+def _doubt_healed_node(run: Run, case: _NodeCase, within: float | None, report: _FailoverReport) -> None:
+    """Pods that were replaced only when the end of the timeline had brought their node back show no failover."""
+    healed, (bound, _) = _healing_after(run, case.loss.since), case.timeline.seen.get("bound", (0.0, ""))
+    if within is not None and not case.fault.planned and case.loss.until >= healed and bound > healed:
+        report.gap = _healed_first(
+            f"the pods of {case.loss.name} were replaced only after its return", case.fault, within
+        )
+        report.undecided.append(report.gap.why)
 
 
 def _due_steps(case: _NodeCase) -> list[FailoverStep]:

@@ -17,6 +17,7 @@ from capstan.checkers.fault_windows import (
 )
 from capstan.checkers.numbers import apart
 from capstan.checkers.options import Option, Options
+from capstan.checkers.validity.gaps import gap
 from capstan.history.run import Run
 
 NAME = "elections"
@@ -98,6 +99,8 @@ def _judge(run: Run, options: Options) -> Finding:
     lines = [(claim.since, f"{claim.host} became the leader at {claim.since:.3f} s") for claim in elected]
     lines += [(since, f"there was no leader from {since:.3f} s to {until:.3f} s") for since, until in gaps]
     finding = _against_limits(role, figures, options)
+    if finding.outcome == "ok" and gaps and gaps[-1][1] == windows[-1][1]:
+        finding = _still_leaderless(finding, gaps[-1], options)
     because = (finding.summary, *(line for _, line in sorted(lines)[:MAX_SENTENCES]))
     hosts = [claim.host for claim in found.claims] if finding.outcome == "violated" else []
     looked_at = len(windows) + len(found.claims)
@@ -122,6 +125,16 @@ def _against_limits(role: str, figures: Mapping[str, float], options: Options) -
     if not limits:
         return Finding(NAME, "unknown", f"{role}: {listed}; no limit is set, so give one such as `terms`")
     return Finding(NAME, "ok", f"{role}: {listed}")
+
+
+def _still_leaderless(finding: Finding, last: Window, options: Options) -> Finding:
+    """A time without a leader that lasts until the count ends may have gone on for any time."""
+    limits = [options[name] for name in TIMES if options[name] is not None]
+    if not limits:
+        return finding
+    seconds = math.floor(max(limits)) + 1
+    why = f"there had been no leader for {last[1] - last[0]:.3f} s when the count ended"
+    return finding.lacking(gap("fault-too-short", f"{why}; give the fault `for: {seconds}s`", seconds=seconds))
 
 
 def _vary(check: Check, options: Options) -> Check:

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from capstan.checkers.fault_windows import Window, fault_end, in_any_window, machine_of, merge_windows, without_gaps
 from capstan.checkers.kubernetes.containers import ContainerRun, container_runs
 from capstan.checkers.object_checks import Object, journal_events, observer_events
+from capstan.history.fault_table import may_have_removed
 from capstan.history.run import ObjectEvent, Run
 from cluster.api import meta, views
 from cluster.faults.rules import POD
@@ -61,11 +62,9 @@ def _machines_off(run: Run) -> dict[str, list[Window]]:
         for effect in fault.effects_of("containers ended", "shut down", "removed"):
             for machine in {machine_of(run, name) for name in effect.targets}:
                 found[machine].append((effect.since, effect.until))
-    # A `leave` has no effects if it could not delete the Node, although it has removed the machine before that.
-    failed = [(fault.since, fault_end(fault, run)) for fault in run.strikes if fault.error]
-    started = {host: time for time, host, _, _ in journal_events(run, "containers")} if failed else {}
+    failed = [(fault.since, fault_end(fault, run)) for fault in run.strikes if may_have_removed(fault)]
     for time, host, _, _ in journal_events(run, "crash") if failed else ():
-        if host.startswith("kubelet-") and in_any_window(time, failed) and started.get(host, 0.0) < time:
+        if host.startswith("kubelet-") and in_any_window(time, failed):
             found[machine_of(run, host)].append((time, math.inf))
     return found
 

@@ -196,8 +196,7 @@ class Grounds:
         finding = check.judge(run, options)
         if finding.outcome == "unknown" and finding.open_until and "settle" in run.meta.phases:
             why = finding.summary if finding.looked_at else "the run ended before the cluster had had its time to react"
-            missing = _needed_settle(finding, run, why)
-            return replace(finding, summary=missing.why, missing=missing.key, facts=missing.facts)
+            return finding.lacking(_needed_settle(finding, run, why))
         if finding.outcome == "unknown" and check.judges_hits and (fault := run_validity.first_missed(run)):
             return replace(finding, summary=f"{finding.summary}; {self._remedy_of_miss(fault)}", missing="fault")
         if finding.outcome == "unknown":
@@ -244,11 +243,11 @@ class Grounds:
             return replace(finding, summary=why, missing="client")
         if not own or finding.looked_at:
             broken = self._broken_client(own)
-            return replace(finding, summary=broken.why, missing=broken.key) if broken else finding
+            return finding.lacking(broken) if broken else finding
         missing = _NO_START if self.false_start else self._broken_client(own)
         missing = missing or next(filter(None, map(self._never_answered, own)), None)
         missing = missing or self._idle_client(own, each_kind=True)
-        return replace(finding, summary=missing.why, missing=missing.key) if missing else finding
+        return finding.lacking(missing) if missing else finding
 
     # ── the grounds of checks ────────────────────────────────────────────────────────────────────────────────
 
@@ -559,5 +558,4 @@ def _with_remark(finding: Finding, remark: Gap | Detail) -> Finding:
 
 def _unknown(finding: Finding, missing: Gap) -> Finding:
     because = (f"without regard to that, it would be {finding.outcome}: {finding.summary}", *finding.because)
-    unknown = replace(finding, outcome="unknown", summary=missing.why, because=because, evidence={})
-    return replace(unknown, missing=missing.key, stand_in=missing.facts.get("image", ""), facts=missing.facts)
+    return replace(finding.lacking(missing), because=because, evidence={}, stand_in=missing.facts.get("image", ""))

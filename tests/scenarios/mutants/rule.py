@@ -16,9 +16,14 @@ OF_ANSWERS = {"availability", "latency", "linearizable", "lost-writes", "set", "
 OF_WRITES = {"lost-writes", "set", "replicas-agree"}
 
 
+def _signs(verdict):
+    """Returns the details that may show a mistake. That an outage ended with its fault does not."""
+    return [each for each in verdict.details if each.key != "ended-by-healing"]
+
+
 def assert_right(run, verdict):
     """An experiment itself has no details, so each such clause of a mutant comes from its mistake."""
-    assert (verdict.outcome, verdict.details) == ("violated", ()), summary(run, verdict)
+    assert (verdict.outcome, _signs(verdict)) == ("violated", []), summary(run, verdict)
     assert not why_unfair(run, verdict)
 
 
@@ -33,8 +38,8 @@ def assert_no_false_green(run, verdict):
     if verdict.outcome != "holds":
         return
     shown = checked_brief(run, verdict)
-    if verdict.details:
-        assert verdict.details[0].text.lower() in shown.lower()
+    if _signs(verdict):
+        assert _signs(verdict)[0].text.lower() in shown.lower()
     elif not run.strikes and not any(event.role == "change" for event in run.moments):
         assert "No fault struck." in shown
     else:

@@ -19,7 +19,8 @@ def test_faults_must_take_effect() -> None:
     told = run_check("faults-hit", run(strikes=[hit, idle, passed]))
     assert (told.outcome, told.summary) == ("violated", "loss it at 5.0 s: not confirmed (0 hit, 4 let through)")
     told = run_check("faults-hit", run(strikes=[hit, idle, failed]))
-    assert (told.outcome, told.summary) == ("unknown", "pause it at 5.0 s could not be injected: no such host")
+    assert (told.outcome, told.missing) == ("unknown", "fault")
+    assert told.summary.startswith("pause it at 5.0 s could not be injected: no such host")
     assert run_check("faults-hit", run(strikes=[failed, passed])).outcome == "violated"
 
 
