@@ -71,6 +71,8 @@ class Finding:
     """The writes whose fate it knows, if these are not all that it has read. Only they count as at risk."""
     facts: Mapping[str, str] = field(default_factory=dict, compare=False)
     """The facts of its gap. The verdict keeps them."""
+    doubt: Gap | None = field(default=None, compare=False)
+    """Makes an ok unknown in a verdict, although the record keeps the check's limits."""
     details: Sequence[Detail] = field(default=(), compare=False)
     """Clauses on the setting in which it was ok. The verdict keeps them."""
     predictions: Mapping[str, tuple[float, float]] = field(default_factory=dict, compare=False)

@@ -373,8 +373,7 @@ def _missing_at_last(grounds: Grounds, results: Sequence[CheckResult]) -> Gap | 
             return replace(missing or Gap("undecided", ""), why=f"{moment.place or 'timeline'}: {moment.text}")
     if not results:
         return Gap("data", "nothing was checked; name a check under `checks`")
-    if run.meta.unapplied:
-        settings = ", ".join(run.meta.unapplied)
+    if settings := ", ".join(each for each in run.meta.unapplied if each != details.SHORTER_TIMERS):
         why = f"the running cluster was not started with `{settings}`; run the scenario in a new cluster"
         return Gap("settings-unapplied", why, {"settings": settings})
     weak = fairness.unused_load(run, grounds.subjects) or fairness.healed_at_once(run)

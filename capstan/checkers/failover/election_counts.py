@@ -17,7 +17,7 @@ from capstan.checkers.fault_windows import (
 )
 from capstan.checkers.numbers import apart
 from capstan.checkers.options import Option, Options
-from capstan.checkers.validity.gaps import gap
+from capstan.checkers.validity.gaps import Gap, gap
 from capstan.history.run import Run
 
 NAME = "elections"
@@ -100,7 +100,7 @@ def _judge(run: Run, options: Options) -> Finding:
     lines += [(since, f"there was no leader from {since:.3f} s to {until:.3f} s") for since, until in gaps]
     finding = _against_limits(role, figures, options)
     if finding.outcome == "ok" and gaps and gaps[-1][1] == windows[-1][1]:
-        finding = _still_leaderless(finding, gaps[-1], options)
+        finding = replace(finding, doubt=_still_leaderless(run, gaps[-1], options))
     because = (finding.summary, *(line for _, line in sorted(lines)[:MAX_SENTENCES]))
     hosts = [claim.host for claim in found.claims] if finding.outcome == "violated" else []
     looked_at = len(windows) + len(found.claims)
@@ -127,14 +127,16 @@ def _against_limits(role: str, figures: Mapping[str, float], options: Options) -
     return Finding(NAME, "ok", f"{role}: {listed}")
 
 
-def _still_leaderless(finding: Finding, last: Window, options: Options) -> Finding:
+def _still_leaderless(run: Run, last: Window, options: Options) -> Gap | None:
     """A time without a leader that lasts until the count ends may have gone on for any time."""
     limits = [options[name] for name in TIMES if options[name] is not None]
     if not limits:
-        return finding
+        return None
     seconds = math.floor(max(limits)) + 1
     why = f"there had been no leader for {last[1] - last[0]:.3f} s when the count ended"
-    return finding.lacking(gap("fault-too-short", f"{why}; give the fault `for: {seconds}s`", seconds=seconds))
+    if last[1] >= run.meta.seconds:
+        return gap("run-too-short", f"{why}; set `settle: {seconds}s`", seconds=seconds)
+    return gap("fault-too-short", f"{why}; give the fault `for: {seconds}s`", seconds=seconds)
 
 
 def _vary(check: Check, options: Options) -> Check:

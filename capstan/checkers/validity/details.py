@@ -19,6 +19,9 @@ from capstan.checkers.validity.gaps import Detail
 from capstan.history.crash_states import sweeps_in
 from capstan.history.run import Run
 
+SHORTER_TIMERS = "profile: fast"
+"""A running cluster that lacks only this setting has Kubernetes' own timers, so its verdict is no kinder."""
+
 
 def of_applications(run: Run, applications: Sequence[Application]) -> Iterator[Detail]:
     """Yields what the faults have spared of the applications that checks have judged. That may be the very claim."""
@@ -53,6 +56,8 @@ def _struck_nodes(run: Run, applications: Sequence[Application]) -> str:
 
 
 def of_timeline(run: Run) -> Iterator[Detail]:
+    if SHORTER_TIMERS in run.meta.unapplied:
+        yield Detail("real-timers", f"the running cluster has Kubernetes' timers, and not those of `{SHORTER_TIMERS}`")
     unmoved = (event.condition for event in run.moments if event.never_false and event.outcome == "ok")
     yield from (Detail("never-false", f"`{condition.text}` held all the time") for condition in unmoved if condition)
     yield from (

@@ -129,7 +129,7 @@ class Grounds:
         if needs.after:
             return successors.doubt_or_detail(self._recorded, needs.after)
         if not needs.requests:
-            return None
+            return finding.doubt
         cluster = case.options.values.get("cluster")
         return limits.doubt_or_detail(self._parts[cluster] if cluster else self.run, case.options, finding)
 

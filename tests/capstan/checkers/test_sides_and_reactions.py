@@ -37,7 +37,8 @@ def details(verdict, key):
     ],
 )
 def test_a_check_of_the_store_names_the_sides_of_its_clients(at, place, sides):
-    _, verdict = play(load(STORE % (at, "linearizable, availability: {during: partition, atLeast: 10%}")), 0)
+    checks = "linearizable: {serializable: false}, availability: {during: partition, atLeast: 10%}"
+    _, verdict = play(load(STORE % (at, checks)), 0)
     sentence = f"the partition had {sides}"
     assert all(sentence in result.finding.because for result in verdict.results)
     assert details(verdict, "side-without-clients") == ([sentence] if at == "at: master-1" else [])

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 import capstan
+from capstan.checkers.validity.gaps import Detail
 from capstan.history.run import InjectedFault, Run
 from capstan.report.diagrams.overview import overview_of
 from capstan.report.diagrams.still_strip import MAX_LANES, strip_of
@@ -115,7 +116,7 @@ def test_a_run_that_could_not_start_has_no_strip():
 
 def test_the_texts_of_a_result_stay_text():
     checks = (evil_finding(),)
-    result = capstan.Result("violated", f"{EVIL}\u202e", Path(EVIL), checks, evil_run(), EVIL, (EVIL,))
+    result = capstan.Result("violated", f"{EVIL}\u202e", Path(EVIL), checks, evil_run(), EVIL, (Detail("", EVIL),))
     assert any(r"\u202e" in text and "<" in text for text in Shown(result).texts)
 
 

@@ -105,7 +105,7 @@ def test_workloads_are_judged_apart_and_leave_the_checks_of_the_store_alone():
     assert run_check("availability", run, workload="front", atLeast=1).outcome == "ok"
     assert "x connection reset" in run_check("availability", run, workload="back", atLeast=1).because[0]
     odd = run_check("availability", run, workload="odd")
-    assert odd.summary.startswith("0.0% of 20 requests were answered, 20 failed;")
+    assert odd.summary.startswith("0.0% of 20 requests of odd were answered, 20 failed;")
     assert odd.because[0].endswith("0 of 20 answered (20 x HTTP 200)")
     assert (odd.figures["refused"], odd.figures["unanswered"]) == (1, 0)
 
