@@ -359,6 +359,9 @@ def _missing_of_run(grounds: Grounds, results: Sequence[CheckResult]) -> Gap | N
     unanswered = (Gap("start", r.finding.summary) for r in results if r.finding.missing == "start")
     if missing := next(unanswered, grounds.unjudged_clients):
         return missing
+    if settings := ", ".join(each for each in run.meta.unapplied if each != details.SHORTER_TIMERS):
+        why = f"the running cluster was not started with `{settings}`; run the scenario in a new cluster"
+        return Gap("settings-unapplied", why, {"settings": settings})
     is_unchecked = not any(check_named(r.finding.check).judges_hits for r in results)
     return grounds.missed_entry if run.meta.complete and is_unchecked else None
 
@@ -373,9 +376,6 @@ def _missing_at_last(grounds: Grounds, results: Sequence[CheckResult]) -> Gap | 
             return replace(missing or Gap("undecided", ""), why=f"{moment.place or 'timeline'}: {moment.text}")
     if not results:
         return Gap("data", "nothing was checked; name a check under `checks`")
-    if settings := ", ".join(each for each in run.meta.unapplied if each != details.SHORTER_TIMERS):
-        why = f"the running cluster was not started with `{settings}`; run the scenario in a new cluster"
-        return Gap("settings-unapplied", why, {"settings": settings})
     weak = fairness.unused_load(run, grounds.subjects) or fairness.healed_at_once(run)
     if weak and all(each.expected == "ok" for each in results):
         return weak
