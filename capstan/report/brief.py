@@ -52,7 +52,8 @@ def brief(run: Run, verdict: Verdict, report: Path, *, colour: bool = False) -> 
         "finding": [_finding(verdict), ""],
     }
     # A remark is weighed by the fault and the figures, so these get their room first.
-    if verdict.details or parts["late"][0] or parts["leader"][0]:
+    has_remark = verdict.details or parts["late"][0] or parts["leader"][0]
+    if has_remark and not (verdict.places and verdict.places.remarks):
         order = [name for name in parts if name != "places"]
         order.insert(order.index("measured") + 1, "places")
         parts = {name: parts[name] for name in order}

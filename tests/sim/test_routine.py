@@ -242,4 +242,6 @@ def test_a_written_scenario_keeps_the_setting_and_stays_in_the_simulator():
 
 
 def test_all_checks_that_read_leases_are_listed():
-    assert {name for name, check in CHECKS.items() if "Lease" in (check.needs.kinds or ())} == set(CHECKS_OF_LEASES)
+    reading = {name for name, check in CHECKS.items() if "Lease" in (check.needs.kinds or ())}
+    # This one looks only at silences that begin in a fault, when the routine goes on. The oracle plays it so.
+    assert reading == {*CHECKS_OF_LEASES, "finished-jobs-expire"}

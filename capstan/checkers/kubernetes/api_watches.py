@@ -5,10 +5,13 @@ told: [[resourceVersion, type, namespace/name], ...]} with all that one watch de
 included, and "cached" {kind, key, revision, gone} at each change of their cache.
 """
 
+import math
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from capstan.checkers.checker import Check, Finding, Needs
+from capstan.checkers.fault_windows import fault_end, hitting
+from capstan.checkers.kubernetes.containers import longest_reconnect
 from capstan.checkers.object_checks import (
     ObjectCache,
     ViolationCollector,
@@ -17,6 +20,7 @@ from capstan.checkers.object_checks import (
     observer_events,
 )
 from capstan.checkers.options import Option, Options
+from capstan.history.effects import NOT_RUNNING
 from capstan.history.run import ObjectEvent, Run
 from cluster.api import meta
 
@@ -164,12 +168,16 @@ def check_observer_monotonic(run: Run, options: Options) -> Finding:
             )
         newest[key] = event
     watched = {(observer, kind) for observer, kind, _ in newest}
+    # An apiserver that has lost its member of the store shows nothing new until it has reconnected.
+    losses = [fault_end(fault, run) for fault in hitting(run) if fault.did("cut", *NOT_RUNNING)]
+    recovered = max(losses, default=-math.inf) + longest_reconnect(run) + options["within"]
     for time, _, data, _ in journal_events(run, "write"):
         if time > run.meta.seconds - options["within"] or data.get("verb") == "delete":
             continue
         for observer, kind in sorted(watched):
             seen = newest.get((observer, kind, str(data.get("key"))))
-            if kind == data.get("kind") and (seen is None or _is_behind(seen, int(data["revision"]))):
+            is_missing = kind == data.get("kind") and (seen is None or _is_behind(seen, int(data["revision"])))
+            if is_missing and violations.is_due(recovered, run):
                 last = "it saw no version" if seen is None else f"the last that it saw is {_revision(seen)}"
                 violations.add_violation(
                     f"{observer} did not see resourceVersion {data['revision']} of {kind} {data['key']}, written at "

@@ -7,13 +7,7 @@ from capstan.scenario.model import Condition, Scenario, Step
 from cluster.config.timers import ELECTION, HEARTBEAT, TIMERS, excess
 
 _REMEDY = "leave out cluster.skipRoutine"
-CHECKS_OF_LEASES = (
-    "finished-jobs-expire",
-    "no-dead-endpoints",
-    "nodes-get-their-grace",
-    "one-holder-per-lease",
-    "proxies-follow",
-)
+CHECKS_OF_LEASES = ("no-dead-endpoints", "nodes-get-their-grace", "one-holder-per-lease", "proxies-follow")
 _SUBJECTS = ("event", "lease")
 
 

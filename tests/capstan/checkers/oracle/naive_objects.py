@@ -66,7 +66,9 @@ def latest_eviction(tables):
         tainted = [
             row["time"] for row in tables.changes_of("Node") if row["name"] == pod["machine"] and taint in row["taints"]
         ]
-        if tainted and not tables.has_shutdown and not pod["owner"].startswith("Job/"):
+        if tainted and pod["owner"].startswith("Job/"):
+            return  # the check times it too, but the tables do not say whether it was evicted or had ended
+        if tainted and not tables.has_shutdown:
             own = [each for each in _template(tables, pod)["tolerations"] if each["key"] == LOST_NODE[1]]
             usual = tables.document["cluster"]["timers"]["default-toleration-seconds"]
             since = max(tainted[0], _first_times(pods, machine=pod["machine"])[uid])
