@@ -16,6 +16,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 from capstan.execution import cluster_hosts, cluster_setup, own_times
+from capstan.execution.application_start import wait_for_application
 from capstan.execution.context import SIM, RunContext, RunEnvironment, cluster_spec
 from capstan.execution.disabling import disable_mechanisms
 from capstan.execution.pod_clients import PodClients
@@ -300,6 +301,7 @@ class Runner:
         if self.scenario.steady.conditions:
             await self._shift_phases("pods", self._pod_periods())
         self.at_checkpoint()
+        await wait_for_application(self.scenario, self._observer)  # branches may differ in their checks
 
     async def _steady(self, role: Role, condition: Condition, within: float) -> str:
         label = "steady state" if role == "steady" else "steady state again"

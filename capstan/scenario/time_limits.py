@@ -27,6 +27,8 @@ OUTLASTED = {
     "daemonset-coverage": ("within",),
 }
 """The limits that a run keeps for certain if its faults are shorter."""
+DEFAULT_LIMITS = {"daemonset-coverage": 15.0}
+"""The checks among these that have such a limit even if the scenario states none."""
 _AFTER = {
     "failover": "role",
     "elections": "role",
@@ -67,7 +69,7 @@ def awaits_reaction(scenario: Scenario) -> bool:
 
 def _seconds_needed(check: CheckSpec, scenario: Scenario, profile: str) -> float:
     """Returns for how long a fault has to last until this check could fail."""
-    stated = (check.options.get(name) for name in OUTLASTED.get(check.check, ()))
+    stated = (check.options.get(name, DEFAULT_LIMITS.get(check.check)) for name in OUTLASTED.get(check.check, ()))
     limit = max((parse_duration(each) + _OVERRUN for each in stated if each is not None), default=0.0)
     lost = _AFTER.get(check.check)
     if lost is None or profile == "fast":

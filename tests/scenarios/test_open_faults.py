@@ -5,8 +5,9 @@ import json
 import pytest
 
 from capstan.checkers.registry import CHECKS
-from capstan.scenario.time_limits import OUTLASTED
+from capstan.scenario.time_limits import DEFAULT_LIMITS, OUTLASTED
 from tests.capstan.checkers.test_touched import AGENT
+from tests.capstan.checkers.validity.test_remedies import HTTP, SERVICE, WEB
 from tests.capstan.controls.playing import load, play
 
 STORE = {"cluster": {"profile": "fast", "only": "store"}, "steadyState": ["store is writable"]}
@@ -38,6 +39,26 @@ def verdict(check, option, limit="14s", **parts):
 def test_each_time_of_these_checks_is_outlasted():
     for check, options in OUTLASTED.items():
         assert {name for name, each in CHECKS[check].options.items() if each.type == "duration"} == set(options)
+        assert {CHECKS[check].options[name].default for name in options} == {DEFAULT_LIMITS.get(check)}
+
+
+@pytest.mark.slow
+def test_an_open_fault_outlasts_a_default_limit():
+    assert verdict("daemonset-coverage", "within", checks=["daemonset-coverage"]).outcome == "violated"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("fault", "check", "outcome"),
+    [
+        ({"kill": "scheduler-0"}, {"availability": {"atLeast": "100%"}}, "holds"),
+        ({"poweroff": "one of nodes-of:app=web"}, {"failover": {"workload": "web", "within": "5s"}}, "violated"),
+    ],
+)
+def test_without_a_steady_state_the_application_starts_before_the_timeline(fault, check, outcome):
+    cluster = {"masters": 1, "workers": 2, "objects": [WEB, SERVICE]}
+    document = {"capstan": 1, "cluster": cluster, "workload": HTTP, "duration": 9, "timeline": [fault]}
+    assert play(load(json.dumps({**document, "checks": [check]}, indent=1)), 0)[1].outcome == outcome
 
 
 @pytest.mark.slow

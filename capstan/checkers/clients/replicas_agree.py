@@ -38,7 +38,7 @@ def _check(run: Run, _: Options) -> Finding:
         text = f"{alone} was the only final reader of its keys, so there is nothing to compare"
         return Finding(NAME, "unknown", f"{text}; give the workload a client for each replica", missing="data")
     if not compared:
-        return nothing_to_check(NAME, "final reads of own clients")
+        return nothing_to_check(NAME, "final reads of own clients", "for Capstan's store, use the check converged")
     summary = f"the final reads of {len(readers)} clients agree on {counted(len(compared), 'key')}"
     return Finding(NAME, "ok", summary, looked_at, figures=figures)
 

@@ -38,7 +38,7 @@ from capstan.checkers.failover.pod_outages import (
     starts_by_timers,
     struck_pods,
 )
-from capstan.checkers.failover.timeline import STEPS, FailoverStep, FailoverTimeline, Object
+from capstan.checkers.failover.timeline import STEPS, FailoverStep, FailoverTimeline, Object, predict_steps
 from capstan.checkers.fault_windows import Window, fault_end, hitting, struck_by
 from capstan.checkers.kubernetes.manager_timers import ManagerTimers
 from capstan.checkers.object_checks import observer_events
@@ -338,9 +338,17 @@ def _node_losses(run: Run, fault: InjectedFault) -> Iterable[tuple[Loss, float |
     return (longest | {each[0].name: each for each in announced_losses(run, fault)}).values()
 
 
+def _is_back_in_time(run: Run, case: _NodeCase) -> bool:
+    """An eviction that only the absence of the control plane has put off was due all the same."""
+    _, latest = next(step.predicted for step in case.steps if step.name == "evicted")
+    if not case.loss.is_replaceable:
+        _, latest = predict_steps(timing_of(run), case.timeline.toleration)["evicted"]
+    return case.loss.until - case.origin <= latest
+
+
 def _had_to_move(run: Run, case: _NodeCase, within: float | None, report: _FailoverReport) -> bool:
     """Returns whether pods that were not evicted should have been. If not, the report gets the reason."""
-    loss, eviction = case.loss, next(step for step in case.steps if step.name == "evicted")
+    loss = case.loss
     head, toleration = f"{loss.name} was away for {loss.seconds:.2f} s", case.timeline.toleration
     # `is_replaceable` accounts for the hosts that were away, but for no other kind of fault.
     others = (each for each in hitting(run) if each is not case.fault and not each.did("cut", "cordoned", *NOT_RUNNING))
@@ -349,7 +357,7 @@ def _had_to_move(run: Run, case: _NodeCase, within: float | None, report: _Failo
         return False
     if within is not None and loss.seconds > within:
         return True
-    if within is not None or loss.until - case.origin <= eviction.predicted[1]:
+    if within is not None or _is_back_in_time(run, case):
         if toleration == math.inf or case.fault.planned or loss.until < _healing_after(run, loss.since):
             tolerated = "for ever" if toleration == math.inf else f"for {toleration:g} s once it is tainted"
             report.excuses.append(f"{head}, and its pods tolerate that {tolerated}")

@@ -1,4 +1,4 @@
-"""What puts off the failover of a lost node in a correct cluster: the turn of its taint, and a new leading manager.
+"""What puts off the failover of a lost node in a correct cluster: a late status, its taint's turn, a new manager.
 
 The rules are those of Kubernetes' node lifecycle controller. Ours is not called, since a check could not find a mistake
 that it shares."""
@@ -46,14 +46,24 @@ class Delays:
         back = self._loss.until
         detected = origin + steps[0].predicted[1]
         evicted = next((origin + s.seconds for s in steps if s.name == "evicted" and s.seconds is not None), back)
+        reported = _last_status(self._run, self._loss) - origin
         found = []
         for step in steps:
             time = back + leader_timeout(self._run, _MANAGER, back) if step.seconds is None else origin + step.seconds
             delays = [each - origin for each in elections if each <= time]  # a new leader starts all timers anew
             if STEPS.index(step.name) >= STEPS.index("tainted"):
                 delays.append(self._turn_at(min(time, evicted)).due - detected)
-            found.append(step.delayed(max([0.0, *delays])))
+            found.append(step.delayed(max([0.0, reported, *delays])))
         return found
+
+
+def _last_status(run: Run, loss: Loss) -> float:
+    """Returns when the node last reported its status. The controller takes that for a heartbeat too."""
+    own = (event for event in observer_events(run, "Node") if meta.name_of(event.object) == loss.name)
+    firsts: dict[object, float] = {}
+    for event in (each for each in own if each.time <= loss.since):
+        firsts.setdefault((meta.condition(event.object, "Ready") or {}).get("lastHeartbeatTime"), event.time)
+    return max(firsts.values(), default=0.0)
 
 
 def _zone(node: Object) -> _Zone:

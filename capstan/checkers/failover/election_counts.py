@@ -13,6 +13,7 @@ from capstan.checkers.fault_windows import (
     counted_windows,
     fault_end,
     in_any_window,
+    lasting,
     merge_windows,
 )
 from capstan.checkers.numbers import apart
@@ -136,6 +137,9 @@ def _still_leaderless(run: Run, last: Window, options: Options) -> Gap | None:
     why = f"there had been no leader for {last[1] - last[0]:.3f} s when the count ended"
     if last[1] >= run.meta.seconds:
         return gap("run-too-short", f"{why}; set `settle: {seconds}s`", seconds=seconds)
+    if not lasting(run):
+        seconds += math.ceil(last[0] - run.meta.phases.get(_TIMELINE, (0.0, 0.0))[0])
+        return gap("run-too-short", f"{why}; set `duration: {seconds}s`", seconds=seconds)
     return gap("fault-too-short", f"{why}; give the fault `for: {seconds}s`", seconds=seconds)
 
 

@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator
 from capstan.checkers.failover.lost_hosts import times_unable_to_lead
 from capstan.checkers.fault_windows import Window, machine_of
 from capstan.checkers.reach import hosts_of
-from capstan.history.run import Run
+from capstan.history.run import AT_ONCE, Run
 
 
 def hindrances(run: Run, component: str) -> dict[str, list[Window]]:
@@ -27,6 +27,9 @@ def _impairments(run: Run, host: str) -> Iterator[Window]:
         for effect in fault.effects_of("stopped", "refusing", "stale", "events missed", "disk failing", "disk slowed"):
             if _meets(effect.targets, api):
                 yield effect.since, effect.until
+        for effect in fault.effects_of("ended"):  # the node's watches may have gone through that master
+            if _meets(effect.targets, api):
+                yield effect.since, effect.since + AT_ONCE
         for effect in fault.effects_of("runtime failed") if host.startswith("kubelet-") else ():
             if _meets(effect.targets, own):
                 yield effect.since, effect.until

@@ -88,7 +88,10 @@ def on_pods(run: Run, application: Application) -> list[InjectedFault]:
 def healed_at_once(run: Run) -> Gap | None:
     """Returns a gap if a `heal` has ended a fault as soon as it began, unless what it did outlasts that."""
     reactions = [event.time for event in run.moments if event.role == "await" and not event.never_false]
+    lasted = {each.place for each in hitting(run) if not each.healed_at_once}
     for fault in (each for each in hitting(run) if each.healed_at_once and not each.did(*BEYOND_HEALING)):
+        if lasted and (fault.may_miss or fault.place in lasted):
+            continue  # a drawn or repeated fault may begin just before the end
         if fault.planned > AT_ONCE:
             remedy = "give it `blocking: true`, or leave out the `heal`"
             return Weakness(fault, f"was healed at once, and not after {fault.planned:g} s", remedy).gap

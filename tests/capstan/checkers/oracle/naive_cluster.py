@@ -125,7 +125,7 @@ def failover(tables):
     for fault in tables.injected:
         if fault["action"] in ("kill", "poweroff"):
             yield from _of_leaders(tables, fault)
-        if not tables.has_shutdown:
+        if not tables.has_shutdown and len(tables.document["timeline"]) == 1:  # a change replaces pods too
             yield from _of_lost_pods(tables, fault)
 
 

@@ -27,6 +27,9 @@ def _selections(tables):
     """Yields options that narrow a check, each with its requests. The first narrows nothing."""
     workloads = sorted({row["workload"] for row in tables.operations})
     sites = sorted({row["side"] for row in tables.operations} & set(SIDES))
+    edges = [row[edge] for row in tables.injected for edge in ("start", "end")]
+    if any(row["due"] < edge <= row["start"] for row in tables.operations for edge in edges):
+        sites = []  # a row has the side of its start, and a request counts on that of the time when it was due
     narrowed = [{"workload": name} for name in workloads] + [{"site": name} for name in sites]
     for options in ({}, {"during": "aftermath"}, *narrowed):
         if found := requests(tables, **options):

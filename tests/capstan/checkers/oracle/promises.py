@@ -159,4 +159,14 @@ def _no_node_left(request, run):
     return False
 
 
-EXCUSES = (_lying_disks, _stale_member, _stateful_pod, _no_node_left, _deleted_node, _agent_kept_away)
+def _volume_has_left(request, run):
+    """A pod stays Pending for ever if its local volume was on a node that has left the cluster."""
+    if request.check != "steady-state":
+        return False
+    gone = {meta.name_of(event.object) for event in observer_events(run, "Node") if event.type == "DELETED"}
+    pods = [each.object for each in observer_events(run, "Pod") if meta.labels_of(each.object).get("app") == DB]
+    has_left = any(views.pod_node(pod) in gone and "persistentVolumeClaim" in str(pod["spec"]) for pod in pods)
+    return has_left and all(each.condition.name == DB for each in run.moments if each.outcome == "violated")
+
+
+EXCUSES = (_volume_has_left, _lying_disks, _stale_member, _stateful_pod, _no_node_left, _deleted_node, _agent_kept_away)

@@ -23,9 +23,13 @@ def test_only_checks_that_exist_are_treated_specially():
     assert {*not_asked, *plants.EDITS, *plants.FASTER, *plants.SHORT_LIMITS, *plants.NOT_DURING_A_CUT} <= set(CHECKS)
 
 
+ONCE_WRONG = (200005, 200124, 200367)
+"""Checks have blamed a correct cluster for a stale apiserver, a late status, and a watch on a lost master."""
+
+
 @pytest.mark.fast(number=CHEAP)
 @pytest.mark.slow
-@pytest.mark.parametrize("number", range(1, 7))
+@pytest.mark.parametrize("number", [*range(1, 7), *ONCE_WRONG])
 def test_a_drawn_run(number):
     judged = judge.judge_run(number)
     assert judged.mistakes == []
