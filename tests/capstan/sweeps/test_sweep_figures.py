@@ -140,6 +140,7 @@ def test_runs_without_the_measure_flatter_no_percentile():
     assert (rows["all", "m.up"]["meanLow"], rows["all", "m.up"]["meanHigh"]) == pytest.approx((0.7225, 1), abs=1e-4)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("seeds", "marked"), [(3, "p5 p25 p75 p95 p99"), (19, "p5 p95 p99"), (20, "p99"), (99, "p99"), (100, "")]
 )
@@ -154,6 +155,7 @@ def test_a_percentile_without_a_run_beyond_it_is_marked_wherever_it_stands(seeds
     assert len(list(sweep_text.notes(data))) == bool(marked)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("unit", "values", "interval", "notes"),
     [

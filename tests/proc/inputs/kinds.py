@@ -72,8 +72,8 @@ for number, line in enumerate(sys.stdin):
     elif request["f"] == "read":
         value = json.loads(file.read_text()) if file.exists() else None
     print(json.dumps({"id": request["id"], "type": "ok", "value": value}), flush=True)
-    if number == 4 * N:
-        break  # so it is started again
+    if number >= 4 * N and file.exists():
+        break  # so it is started again, but not before it has answered a write
 """
 _N = "N = 1\n"
 _SCHEDULER = "{apiVersion: kubescheduler.config.k8s.io/v1, kind: KubeSchedulerConfiguration}\n"

@@ -154,7 +154,7 @@ def misbehave(code, options="", on="echo"):
     """The starting node, which runs `code` first when it gets a message of that type."""
     hook = f'    if body["type"] == "{on}":\n        exec({code!r})\n    if body["type"] == "init":'
     source = (STARTERS / "node.py").read_text().replace('    if body["type"] == "init":', hook)
-    Path("mine.py").write_text(f"import os, time\n{source}")
+    Path("mine.py").write_text(f"import os, sys, time\n{source}")
     return run(f"-w echo --nodes 1 {options}", sys.executable, "-S", "mine.py")
 
 
@@ -175,7 +175,8 @@ def misbehave(code, options="", on="echo"):
         ("while True: print('x' * 65536, end='')", "a line of over 8 MB"),
         ("while True: send(me)", "over 500 lines"),
         ("while True: os.write(2, b'x' * 65536)", "2 MB to stderr"),
-        ("while True: open('big', 'ab').write(b'x' * 65536)", "has filled its folder"),
+        # Its complaints about the full file would race with the folder for the first limit.
+        ("while True: sys.unraisablehook = id; open('big', 'ab').write(b'x' * 65536)", "has filled its folder"),
     ],
 )
 def test_a_node_that_misbehaves_is_named(code, words, monkeypatch):
