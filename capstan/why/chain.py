@@ -105,7 +105,9 @@ class State:
 
 
 def fault_link(fault: Fault, target: str = "") -> Link:
-    """`target` is the host, the node or the pod through which the fault acts on this chain, if that is known."""
+    """Returns the link for a fault.
+
+    `target` is the host, the node or the pod through which the fault acts on this chain, if that is known."""
     step = Step(fault.since, YOU, fault.text, "fault", facts={"id": fault.id, "action": fault.action})
     return Link(("fault", fault.id, target), step, origin="fault", fault=fault, target=target)
 

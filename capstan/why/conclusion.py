@@ -96,7 +96,9 @@ def _graph_of(state: State) -> tuple[Graph, list[Link]]:
     """Returns the graph of all that the state refers to, and the links from which its chains lead back."""
     of_parts = [link for part in state.parts for link in (*part.losses, *part.links, *part.context)]
     ends = [*state.links, *of_parts, *state.consequences]
-    fields = [link for part in state.parts for link in (*part.roots, part.route) if link is not None]
+    fields: list[Link] = []
+    for part in state.parts:
+        fields += [link for link in (*part.roots, part.route) if link is not None]
     graph = Graph([*ends, *fields], state.lasts_at)
     graph.drop_start(ends)
     return graph, ends

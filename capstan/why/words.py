@@ -105,7 +105,9 @@ def fault_clause(fault: Fault, machines: Mapping[str, str]) -> str:
 
 
 def fault_claims(fault: Fault, machines: Mapping[str, str], at: float) -> list[Claim]:
-    """To name a fault as lasting says that it is in force, and holds the targets that have not returned."""
+    """Returns what an answer claims if it names a fault as lasting.
+
+    It claims that the fault is in force, and that the fault still holds each target that has not returned."""
     claims, fault = [Claim(fault.id, "in force", at)], fault.without(fault.returned(at))
     for kind, condition in _HELD.items():
         is_of_nodes = condition in ("cordoned", "tainted")

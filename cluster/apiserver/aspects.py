@@ -30,7 +30,7 @@ def changed_aspects(kind: str, old: Object | None, new: Object | None) -> Aspect
 
 
 def _has_other_controller(old: Object, new: Object) -> bool:
-    """To adopt or to release an object is a controller's routine, and is left out."""
+    """Returns whether one controller has replaced another. An adoption or a release is routine, and does not count."""
     before, after = controller_of(old), controller_of(new)
     return before is not None and after is not None and before.get("uid") != after.get("uid")
 

@@ -118,7 +118,9 @@ async def _place_beside_pods(
         outside = _Server(OUTSIDE, "", side_of_outside(sides, rest))
         if outside.side is not None:
             cut.rules = covering_outside(cut.rules, sides, outside.side, master_nodes=context.spec.master_nodes)
-        for clients in (each for each in workloads if each[0].cluster == cluster):
+        for clients in workloads:
+            if clients[0].cluster != cluster:
+                continue
             pods = [_server(groups, *pod) for pod in await _pods_asked(act, clients[0])]
             # An own client often chooses its server by its number.
             has_wishes = pods and clients[0].workload.client is not None
@@ -144,7 +146,8 @@ async def _pods_asked(act: ActionContext, client: UnplacedClient) -> Iterator[tu
     elif workload.client is None:
         ways = await contacts_so_far(act.context.environment.folders, workload.name or workload.type)
         pods = [pod for pod in pods if any(split(way.pod)[1] == key_of(pod) for way in ways)]
-        for service in {split(way.service)[1] for way in ways if way.service}:
+        services = {split(way.service)[1] for way in ways if way.service}
+        for service in services:
             pods += await _behind(observer, *service.split("/"))
     nodes = {
         POD + key_of(pod): views.pod_node(pod)

@@ -13,7 +13,9 @@ from cluster.faults.rules import OUTSIDE, POD, Rule
 
 
 def side_of_outside(sides: Sequence[Names], rest: int | None) -> int | None:
-    """Of sides with equally many workers, the one with most names wins, and then the last."""
+    """Returns the number of the side that the outside is on: `rest`, or else the side with the most workers.
+
+    A tie goes to the side with the most names, and then to the last. A cut of pods without a worker returns None."""
     if rest is not None and sides[rest]:
         return rest
     names = [name for side in sides for name in side]

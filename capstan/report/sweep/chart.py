@@ -399,7 +399,10 @@ def _figure(spread: Spread, percent: float | None, factor: float) -> tuple[float
     """Returns a percentile, or else the mean with its interval, and a note on the runs that it has."""
     if percent is not None:
         value = spread.percentiles.get(percent)
-        return None if value is None else value * factor, None, TOO_FEW if spread.has_too_few_runs(percent) else ""
+        note = TOO_FEW if spread.has_too_few_runs(percent) else ""
+        if value is None:
+            return None, None, note
+        return value * factor, None, note
     if spread.mean is None:
         return None, None, ""
     interval = None if spread.interval is None else (spread.interval[0] * factor, spread.interval[1] * factor)

@@ -45,7 +45,8 @@ def _next_run(processes: Processes, host: str, since: float, *, is_pause: bool) 
 
 
 def _of_pods(fault: Fault, faults: Sequence[Fault]) -> Iterator[tuple[str, float]]:
-    for pod in (name for name in fault.held if name.startswith(POD)):
+    pods = [name for name in fault.held if name.startswith(POD)]
+    for pod in pods:
         later = (each for each in faults if each.since > fault.since and each.action in NATURES[fault.action].ended_by)
         ends = (each for each in later if any(pod in effect.targets for effect in each.effects))
         yield pod, min((each.since for each in ends if each.containers in ((), fault.containers)), default=math.inf)

@@ -50,7 +50,7 @@ class PodGroup:
 
 
 def of_engine(spec: FieldReader, namespace: str, mesh: MeshConverter) -> list[PodGroup]:
-    """`namespace` is the engine's own."""
+    """Returns the pods that a ChaosEngine selects. `namespace` is that of the engine itself."""
     appinfo, selectors = _of_appinfo(spec.optional("appinfo") or null_part(spec.part), namespace, mesh), None
     if (part := spec.optional("selectors")) is not None:
         selectors = _of_selectors(part, mesh)

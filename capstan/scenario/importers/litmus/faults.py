@@ -220,7 +220,8 @@ def _http_status(e: Experiment) -> list[Step]:
     """Litmus draws one of the listed codes that it takes, and without a list one of all those."""
     where, known = e.variables.get("STATUS_CODE", e.part), list(map(str, _STATUS_CODES))
     listed = dict.fromkeys(e.text("STATUS_CODE").replace(",", " ").split() or known)
-    codes, others = [int(code) for code in listed if code in known], [code for code in listed if code not in known]
+    codes = [int(code) for code in listed if code in known]
+    others = [code for code in listed if code not in known]
     if not codes:
         e.mesh.problem(where, f"Litmus does not take the STATUS_CODE {', '.join(others)}", f"any of {', '.join(known)}")
     elif others:

@@ -35,7 +35,10 @@ def choose_nodes(e: Experiment, app: Sequence[PodGroup]) -> bool:
 
 
 def _nodes_of_application(e: Experiment, app: Sequence[PodGroup]) -> str:
-    """Without an application, Litmus takes the node of any pod. Only the manifests can tell that there will be one."""
+    """Returns the target for the nodes that run the application's pods.
+
+    If the engine names no application, Litmus takes the node of any pod. The target is all workers if the manifests
+    have nothing that keeps pods running."""
     if app:
         return f"nodes-of:{_text(_first_label(e, app))}"
     has_pods = any(obj.get("kind") in _KEEP_PODS_RUNNING for obj in e.mesh.objects)
@@ -139,7 +142,9 @@ def _word(groups: Sequence[PodGroup]) -> str:
 def _amount(e: Experiment, variable: str) -> str:
     percent = e.drawn(variable, 0, 100, takes_zero=True)
     if not isinstance(percent, Range):
-        return "one" if percent == 0 else "all" if percent == 100 else f"{percent}% rounded down"
+        if percent == 0:
+            return "one"
+        return "all" if percent == 100 else f"{percent}% rounded down"
     if e.name == "pod-delete":
         e.mesh.notes.append(f"each round draws {variable} anew, whereas Litmus draws it once")
     return f"{percent.start:g}%..{percent:g}% rounded down"

@@ -16,11 +16,11 @@ def test_faults_must_take_effect() -> None:
     failed = strike("pause", 5, 6, "store-0", error="no such host", id="s4")
     assert run_check("faults-hit", run(strikes=[hit])).outcome == "ok"
     assert run_check("faults-hit", run(strikes=[hit, idle])).outcome == "unknown"
-    told = run_check("faults-hit", run(strikes=[hit, idle, passed]))
-    assert (told.outcome, told.summary) == ("violated", "loss it at 5.0 s: not confirmed (0 hit, 4 let through)")
-    told = run_check("faults-hit", run(strikes=[hit, idle, failed]))
-    assert (told.outcome, told.missing) == ("unknown", "fault")
-    assert told.summary.startswith("pause it at 5.0 s could not be injected: no such host")
+    finding = run_check("faults-hit", run(strikes=[hit, idle, passed]))
+    assert (finding.outcome, finding.summary) == ("violated", "loss it at 5.0 s: not confirmed (0 hit, 4 let through)")
+    finding = run_check("faults-hit", run(strikes=[hit, idle, failed]))
+    assert (finding.outcome, finding.missing) == ("unknown", "fault")
+    assert finding.summary.startswith("pause it at 5.0 s could not be injected: no such host")
     assert run_check("faults-hit", run(strikes=[failed, passed])).outcome == "violated"
 
 
