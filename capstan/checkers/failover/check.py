@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from capstan.checkers.checker import Check, Finding, Needs, PodChoice, nothing_to_check
 from capstan.checkers.clients.acknowledged import is_acknowledged_write
-from capstan.checkers.failover.delays import Delays
+from capstan.checkers.failover.delays import Delays, heard_until
 from capstan.checkers.failover.elections import Election, leader_at, leader_elections
 from capstan.checkers.failover.leaderships import leaderships_of
 from capstan.checkers.failover.lost_hosts import (
@@ -215,7 +215,7 @@ def _election_due(run: Run, role: str, fault: InjectedFault, since: float, old: 
 
 def _report_no_election(head: str, report: _FailoverReport, *, is_late: bool) -> None:
     if is_late:
-        report.add(f"{head}; no new leader was elected", True)
+        report.add(f"{head}; no successor was elected in time (the timers set that time, unless `within` does)", True)
     else:
         report.add(f"{head}; the run ended before a successor was due", False)
         report.undecided.append(report.sentences[-1])
@@ -300,7 +300,7 @@ def _check_workload_failover(run: Run, selector: PodSelector, options: Options, 
     for fault in run.strikes:
         for loss, noticed in _node_losses(run, fault):
             renewals = _renewals(run, loss.name)
-            renewed = max((time for time in renewals if time <= loss.since), default=loss.since)
+            renewed = max((time for time in renewals if time <= heard_until(run, loss)), default=loss.since)
             timeline = _timeline(run, selector, options, loss, is_announced=noticed is not None)
             if not timeline.to_move or (loss.name, renewed) in judged:  # a node that is away cannot be lost again
                 continue
@@ -382,7 +382,8 @@ def _predictions(run: Run, case: _NodeCase) -> dict[str, tuple[float, float]]:
 
     Another lost node delays only what `Delays` knows of, unless it gets a replacement. A lack of room is no excuse."""
     losses = [(other, list(_node_losses(run, other))) for other in hitting(run)]
-    others = (other for other, lost in losses if not lost and other is not case.fault and not other.did("cordoned"))
+    others = [other for other, lost in losses if not lost and other is not case.fault]
+    others = [other for other in others if not other.did("cordoned") or _has_drained(other, case.loss.name)]
     calm = disturbed_from(run, case.origin, others) - case.origin if "evicted" in case.timeline.seen else math.inf
     bound, _ = case.timeline.seen.get("bound", (math.inf, ""))
     started, _ = case.timeline.seen.get("running", (math.inf, ""))
@@ -395,6 +396,10 @@ def _predictions(run: Run, case: _NodeCase) -> dict[str, tuple[float, float]]:
         and (step.predicted[1] if step.seconds is None else step.seconds) <= calm
         and (starts or step.name not in ("running", "endpoint added"))
     }
+
+
+def _has_drained(fault: InjectedFault, node: str) -> bool:
+    return fault.did("evicted") and node in fault.targets
 
 
 def _kept_pods(run: Run, selector: PodSelector) -> int:
@@ -480,7 +485,7 @@ def _check_steps(
             report.add(f"{head} {step.seconds:.3f} s after {origin}{expected}: {step.what}", is_wrong)
             continue
         is_late = step.name not in ("endpoint removed", "tainted") and watched > latest
-        report.add(f"{head} was not seen in the {watched:.1f} s after {origin}{expected}", is_late)
+        report.add(f"{head}: this step was not reached in the {watched:.1f} s after {origin}{expected}", is_late)
         if step is steps[-1] and not is_late:
             report.wait_for(case.origin + latest)
 
@@ -557,7 +562,7 @@ def _check_pod_steps(
             continue
         watched = _watched_after(run, fault.since)
         is_late = bound is not None and watched > bound
-        report.add(f"{head} was not seen in the {watched:.1f} s after the fault{expected}", is_late)
+        report.add(f"{head}: this step was not reached in the {watched:.1f} s after the fault{expected}", is_late)
         if is_last and not is_late:
             report.wait_for(math.inf if bound is None else fault.since + bound)
     if outage.is_unreported and "running" not in outage.steps:

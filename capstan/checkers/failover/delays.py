@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from capstan.checkers.failover.elections import leader_elections
 from capstan.checkers.failover.lost_hosts import Loss, leader_timeout, timing_of
-from capstan.checkers.failover.timeline import STEPS, FailoverStep, Object, loss_taint
+from capstan.checkers.failover.timeline import SLACK, STEPS, FailoverStep, Object, loss_taint
 from capstan.checkers.object_checks import observer_events
 from capstan.history.run import Run
 from cluster.api import meta, views
@@ -57,11 +57,16 @@ class Delays:
         return found
 
 
+def heard_until(run: Run, loss: Loss) -> float:
+    """Returns until when a lost node's writes may have arrived. If it only cannot receive, its next one still does."""
+    return min(loss.since + timing_of(run).node_lease_renew + SLACK, loss.until)
+
+
 def _last_status(run: Run, loss: Loss) -> float:
     """Returns when the node last reported its status. The controller takes that for a heartbeat too."""
     own = (event for event in observer_events(run, "Node") if meta.name_of(event.object) == loss.name)
     firsts: dict[object, float] = {}
-    for event in (each for each in own if each.time <= loss.since):
+    for event in (each for each in own if each.time <= heard_until(run, loss)):
         firsts.setdefault((meta.condition(event.object, "Ready") or {}).get("lastHeartbeatTime"), event.time)
     return max(firsts.values(), default=0.0)
 

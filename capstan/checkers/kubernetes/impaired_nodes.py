@@ -6,6 +6,7 @@ from capstan.checkers.failover.lost_hosts import times_unable_to_lead
 from capstan.checkers.fault_windows import Window, machine_of
 from capstan.checkers.reach import hosts_of
 from capstan.history.run import AT_ONCE, Run
+from cluster.bus.stream import MAX_MISSED_KEEPALIVES
 
 
 def hindrances(run: Run, component: str) -> dict[str, list[Window]]:
@@ -30,6 +31,9 @@ def _impairments(run: Run, host: str) -> Iterator[Window]:
         for effect in fault.effects_of("ended"):  # the node's watches may have gone through that master
             if _meets(effect.targets, api):
                 yield effect.since, effect.since + AT_ONCE
+        for effect in fault.effects_of("clock moved"):  # pings by so slow a clock come too late to keep a watch open
+            if effect.rate * MAX_MISSED_KEEPALIVES <= 1 and _meets(effect.targets, own):
+                yield effect.since, effect.until
         for effect in fault.effects_of("runtime failed") if host.startswith("kubelet-") else ():
             if _meets(effect.targets, own):
                 yield effect.since, effect.until

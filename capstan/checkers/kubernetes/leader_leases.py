@@ -36,7 +36,8 @@ def check_lease_holders(run: Run, options: Options) -> Finding:
             continue
         violations.looked_at += 1
         since, holder = _holder_at(holders.get(lease, []), now)
-        if holder in ("", host) or now - since <= options["slack"]:
+        has_led = any(name == host for time, name in holders.get(lease, []) if time <= now)
+        if holder in ("", host) or (has_led and now - since <= options["slack"]):
             continue
         if any(woke <= now <= until for woke, until in woken.get(host, ())):
             continue

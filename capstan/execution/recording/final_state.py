@@ -6,6 +6,7 @@ from typing import Any
 
 from capstan.execution import member_states
 from capstan.execution.context import RunContext
+from capstan.execution.membership import admin_of
 from capstan.workloads.register import PREFIX
 from cluster.base.errors import StatusError
 from cluster.config.spec import ONE_HISTORY, OWN_KEY_SPACE
@@ -24,6 +25,8 @@ async def collect(context: RunContext) -> dict[str, Any]:
     if not context.spec.has_store:
         return {}
     replicas, unanswered = await _replicas(context)
+    if unanswered and context.spec.engine == "raft":
+        unanswered = await _of_members(context, unanswered)
     found: dict[str, Any] = {"store": replicas}
     if unanswered:
         found["unanswered"] = unanswered
@@ -62,6 +65,15 @@ async def _replicas(context: RunContext) -> tuple[dict[str, Any], dict[str, str]
         if (not unanswered and (etcd or len(hashes) == 1)) or loop.time() >= end:
             return seen, unanswered
         await asyncio.sleep(POLL_INTERVAL)
+
+
+async def _of_members(context: RunContext, unanswered: dict[str, str]) -> dict[str, str]:
+    """Leaves out a process whose addition to the store has failed, since it is no replica."""
+    try:
+        known = await (await admin_of(context, "converged")).members()
+    except StatusError:
+        return unanswered
+    return {member: error for member, error in unanswered.items() if known.role(member)}
 
 
 async def _behind(context: RunContext, members: list[str], revision: int) -> dict[str, int]:

@@ -146,7 +146,7 @@ def _of_lost_pods(tables, fault):
     successors = [row["uid"] for row in pods if row["event"] == "ADDED" and row["time"] > fault["start"]]
     slices = tables.changes_of("EndpointSlice")
     served = [min((row["time"] for row in slices if uid in row["readyPods"]), default=math.inf) for uid in successors]
-    renewals = [last(tables.events, fault["start"], name=f"kube-node-lease/{node}") for node in evicted.values()]
+    renewals = [last(tables.events, fault["end"] - 1e-6, name=f"kube-node-lease/{node}") for node in evicted.values()]
     if lost and lost == set(evicted) and len(served) == len(lost) and all(renewals) and max(served) < math.inf:
         yield {"workload": WEB}, max(time - row["time"] for time, row in zip(served, renewals, strict=True))
 

@@ -47,8 +47,11 @@ def longest_dead_endpoint(tables):
             if uid not in last(slices, time).get("readyPods", ()):
                 return False
             pod = last(pods, time, uid=uid)
-            was_ready, is_ready = (last(nodes, at, name=pod["machine"])["ready"] for at in (pod["time"], time))
-            return not pod["ready"] or pod["state"] == "Terminating" or (was_ready and not is_ready)
+            then, now = (last(nodes, at, name=pod["machine"]) for at in (pod["time"], time))
+            later = next((row for row in nodes if row["name"] == now["name"] and row["time"] > time), now)
+            has_said_so = "not-ready" in str(now["taints"] or later["taints"])  # the taint follows the condition
+            is_lost = then["ready"] and not now["ready"] and not has_said_so
+            return not pod["ready"] or pod["state"] == "Terminating" or is_lost
 
         lengths += stretches(times, is_dead)
     if lengths:

@@ -48,8 +48,9 @@ def answered_share(tables):
 
 def longest_silence(tables):
     """Clients wait together if they are at one site, and on one side of the run's only partition."""
-    cuts = [row for row in tables.injected if row["action"] in ("partition", "isolate")]
     sides = {row["client"]: row["side"] for row in tables.operations if row["side"]}
+    cutting = ("partition", "isolate", *(("loss", "corrupt") if sides else ()))
+    cuts = [row for row in tables.injected if row["action"] in cutting]
     for workload in tables.document["workloads"]:
         found = requests(tables, workload["type"])
         is_dealt = bool(cuts) and "at" not in workload

@@ -23,8 +23,9 @@ def test_only_checks_that_exist_are_treated_specially():
     assert {*not_asked, *plants.EDITS, *plants.FASTER, *plants.SHORT_LIMITS, *plants.NOT_DURING_A_CUT} <= set(CHECKS)
 
 
-ONCE_WRONG = (200005, 200124, 200367)
-"""Checks have blamed a correct cluster for a stale apiserver, a late status, and a watch on a lost master."""
+ONCE_WRONG = (200005, 200124, 200367, 200994, 201027, 201053, 201644)
+"""Checks have blamed a correct cluster for a stale apiserver, a late status, a watch on a lost master, a renewal
+through a one-way cut, a drain's eviction, a member that was never added, and a slow clock."""
 
 
 @pytest.mark.fast(number=CHEAP)
