@@ -367,6 +367,7 @@ class Runner:
 
         requests, pause = quiet_time.needing_quiet(self.scenario.checks), _FIRST_PAUSE
         while requests and not self.log.problem:
+            await self._record_machines()  # otherwise the checks would overlook a worker that has joined
             left = quiet_time.open_until(self._observed(), requests) - self.log.now()
             if left <= 0:
                 return

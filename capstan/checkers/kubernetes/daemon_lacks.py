@@ -42,7 +42,8 @@ def lacks(run: Run) -> Iterator[Lack]:
     """Yields each stretch without a pod. One that is not over ends with the run."""
     sets = {meta.uid_of(event.object): event.object for event in observer_events(run, "DaemonSet")}
     covered, off = _covered(run), _machines_off(run)
-    for (uid, node), changes in _eligibility(run).items():
+    machines = {*run.meta.machines.values(), *off}  # only the faults name a worker that has joined and left again
+    for (uid, node), changes in _eligibility(run, machines).items():
         owed = _overlap(_while_true(changes), [(0.0, run.meta.seconds)])
         yield from (Lack(sets[uid], node, *each) for each in without_gaps(owed, covered[uid, node] + off[node]))
 
@@ -69,12 +70,11 @@ def _machines_off(run: Run) -> dict[str, list[Window]]:
     return found
 
 
-def _eligibility(run: Run) -> dict[tuple[str, str], list[tuple[float, bool]]]:
-    """Returns for the uid of each DaemonSet and each node when it became eligible, or ceased to be."""
+def _eligibility(run: Run, machines: set[str]) -> dict[tuple[str, str], list[tuple[float, bool]]]:
+    """Returns for the uid of each DaemonSet and each machine's node when it became eligible, or ceased to be."""
     found: dict[tuple[str, str], list[tuple[float, bool]]] = defaultdict(list)
     templates: dict[str, Object | None] = {}
     nodes: dict[str, Object | None] = {}
-    machines = set(run.meta.machines.values())
     for event in observer_events(run, "Node", "DaemonSet"):
         uid, name, is_gone = meta.uid_of(event.object), meta.name_of(event.object), event.type == "DELETED"
         if event.kind == "Node":

@@ -1,5 +1,6 @@
 """A run waits as long as its checks need, unless its scenario states `settle`."""
 
+import copy
 import re
 
 import pytest
@@ -81,3 +82,41 @@ def test_a_node_that_is_still_coming_up_without_its_pod_is_named_as_a_gap():
     timeline = [{"wait": "1s"}, {"kill": "controller-manager-0"}, {"join": 1}, {"wait": "1s"}]
     _, short = play(scenario([AGENT], timeline, ["daemonset-coverage"], settle="0s", duration="2s"), 0)
     assert (short.outcome, gap_keys(short)[0]) == ("unknown", "run-too-short")
+
+
+SLOW_AGENT = copy.deepcopy(AGENT)
+SLOW_AGENT["spec"]["template"]["spec"]["containers"][0]["readinessProbe"] = {
+    "tcpSocket": {"port": 80},
+    "initialDelaySeconds": 8,
+    "periodSeconds": 1,
+}
+
+
+@pytest.mark.parametrize(
+    "steps",
+    [
+        [{"poweroff": "master-0"}, {"join": 1}],
+        [{"partition": "masters | rest"}, {"join": 1}],
+        [{"taint": "worker-1", "key": "away", "effect": "NoExecute"}],
+    ],
+)
+def test_a_node_that_is_owed_its_pod_late_gets_its_time(steps):
+    run, verdict = play(scenario([SLOW_AGENT], [*steps, {"wait": "3s"}], ["daemonset-coverage"]), 0)
+    assert verdict.outcome == "holds", verdict.reason
+    assert 8 < verdict.results[0].finding.figures["longest"] < 10
+    assert 5 < settled_for(run) < 16
+
+
+def test_a_worker_that_joins_late_and_never_gets_its_pod_is_found():
+    timeline = [{"poweroff": "master-0"}, {"join": 1}, {"wait": "3s"}]
+    _, verdict = play(scenario([AGENT], timeline, ["daemonset-coverage"], disabled=["pod-creation"]), 0)
+    finding = verdict.results[0].finding
+    assert (finding.outcome, list(finding.hosts)) == ("violated", ["worker-3"])
+
+
+@pytest.mark.parametrize(("stay", "outcome"), [(5, "ok"), (20, "violated")])
+def test_a_worker_that_joins_and_leaves_again_is_owed_its_pod_meanwhile(stay, outcome):
+    timeline = [{"kill": "controller-manager-0"}, {"join": 1}, {"wait": stay}, {"leave": "worker-3"}]
+    _, verdict = play(scenario([AGENT], timeline, ["daemonset-coverage"], duration=stay + 2), 0)
+    finding = verdict.results[0].finding
+    assert (finding.outcome, round(finding.figures["longest"])) == (outcome, stay)
