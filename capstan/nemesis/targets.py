@@ -22,7 +22,7 @@ from cluster.api.coordination.holder import holder_of
 from cluster.api.coordination.holding_pods import holding_pods, leases_named
 from cluster.api.meta import deleting, key_of, labels_of, name_of, namespace_of
 from cluster.api.pod_selectors import parse_pods, split_namespace
-from cluster.api.views import is_mirror_pod
+from cluster.api.views import is_mirror_pod, pod_phase
 from cluster.base.errors import UsageError
 from cluster.config.cluster_names import HUB, MEMBERS, cluster_of, in_world, split
 from cluster.config.name_ranges import listed
@@ -175,8 +175,22 @@ class TargetResolver:
         if term.role in _SETS and (anywhere or (not names and self.context.cluster == HUB)):
             names += self._in_other_clusters(_SETS[term.role] or term.arg)
         if not names:
-            raise self._in_member(term) or UsageError(_why_none(term), place=describe(term), status=1)
+            remedy = self._missing_wait() if term.role in _OF_PODS else ""
+            raise self._in_member(term) or UsageError(_why_none(term), place=describe(term), remedy=remedy, status=1)
         return list(dict.fromkeys(self.machine(name) for name in names)) if term.machine else names
+
+    def _missing_wait(self) -> str:
+        """Returns advice if nothing has made the timeline wait for an application that is still starting."""
+        from capstan.scenario.application import ready_conditions  # a slow import that commands avoid
+
+        scenario = self.context.scenario
+        if scenario.steady.conditions or self.context.log.faults or self.context.cluster != HUB:
+            return ""
+        phases = {pod_phase(pod) for pod in self.observer.objects("Pod") if namespace_of(pod) != "kube-system"}
+        if phases and "Pending" not in phases:
+            return ""
+        waits = " and ".join(f"`await: {condition}`" for condition in ready_conditions(scenario.shape.objects))
+        return f"the entry comes too early without {waits} before it" if waits else ""
 
     def _in_member(self, term: TargetTerm) -> UsageError | None:
         """Returns the error for a term that looks for a member's pods in the hub, which runs none."""
@@ -458,6 +472,10 @@ def _most_frequent(names: Iterable[str]) -> str:
 def _why_none(term: TargetTerm) -> str:
     if term.role in _BY_MOST_PODS and is_selector(term.arg):
         return NONE_FOUND[term.role].format("with these labels")
+    if term.role == "pods-on":
+        namespace, node = split_namespace(term.arg)
+        pod = f"pod of the namespace {namespace}" if namespace else "pod"
+        return NONE_FOUND[term.role].format(pod, "a node with these labels" if "=" in node else node)
     if term.role == "leader" and term.arg in LEASES:
         return f"no {term.arg} holds the Lease {LEASES[term.arg]} now"
     return NONE_FOUND.get(term.role, "the cluster has none").format(term.arg)
@@ -478,7 +496,7 @@ NONE_FOUND: Mapping[str, str] = {
     "store-of": "{} has sent no request to the store yet",
     "pod": "no pod {} is on a node now",
     "pods": "no pod with these labels is on a node now",
-    "pods-on": "no pod is on such a node now",
+    "pods-on": "no {} is on {} now",
     "node-of": "no pod {} is on a node now",
     "zone-of": "no pod {} is on a node of a zone now",
     "nodes-of": "no pod with these labels is on a node now",

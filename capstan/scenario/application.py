@@ -84,7 +84,7 @@ def with_objects(
     shape = scenario.shape
     shape = replace(shape, objects=(*shape.objects, *objects), addons=(*shape.addons, *(asked - set(shape.addons))))
     awaited = [obj for obj in objects if shape.members is None or obj["kind"] != "Pod"]  # a hub runs none
-    ready = [condition(text) for text in (*_ready(awaited), *steady)]
+    ready = [condition(text) for text in (*ready_conditions(awaited), *steady)]
     state = replace(scenario.steady, conditions=tuple(dict.fromkeys([*ready, *scenario.steady.conditions])))
     checks = scenario.checks
     if (nemesis := scenario.nemesis) is not None and not checks:  # those that are added here replace none of its own
@@ -95,7 +95,7 @@ def with_objects(
     return replace(scenario, shape=shape, steady=state, checks=checks, worlds=worlds)
 
 
-def _ready(objects: Sequence[Object]) -> Iterator[str]:
+def ready_conditions(objects: Sequence[Object]) -> Iterator[str]:
     for obj in objects:
         namespace = namespace_of(obj) or "default"
         if obj["kind"] in ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet"):

@@ -37,7 +37,9 @@ def _check_latency(run: Run, options: Options) -> Finding:
     figures = {name: seconds for name, seconds in measured.items() if seconds < math.inf}
     summary = f"p{percent:g} of {describe_requests(run, requests, options)} "
     if value == math.inf:
-        summary += f"has no value, because {len(lost)} of them were refused or got no answer"
+        summary += f"is above any limit, because {len(lost)} of them were refused or got no answer"
+        highest = math.ceil(100 * len(answered) / len(took)) - 1  # strictly below, as 0.07 * 100 exceeds 7 in floats
+        summary += f"; to allow for those, set `percentile: {highest}`" if highest > 0 else ""
     else:
         summary += f"is {apart(1000 * value, 1000 * (value if most is None else most))} ms"
     if most is None:

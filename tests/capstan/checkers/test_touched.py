@@ -1,6 +1,7 @@
 """An answer says whether the faults reached the pods of an application, only their nodes, or neither."""
 
 import json
+import re
 
 import pytest
 
@@ -77,3 +78,16 @@ def test_a_check_of_daemonsets_says_that_no_fault_touched_their_nodes(objects, s
     for result in verdict.results:
         assert ("no fault touched a node" in result.finding.summary) == bool(spared)
         assert spared in result.finding.summary
+
+
+@pytest.mark.parametrize("target", ["pods-on:worker-1", "pods:app=web"])
+def test_a_fault_that_comes_before_the_pods_names_the_await_that_mends_it(target):
+    def verdict_after(*steps):
+        cluster = {"profile": "fast", "masters": 1, "workers": 3, "objects": [WEB]}
+        document = {"capstan": 1, "cluster": cluster, "timeline": [*steps, {"kill": target}], "checks": ["faults-hit"]}
+        return play(load(json.dumps(document, indent=1)), 0)[1]
+
+    early = verdict_after()
+    assert early.outcome == "unknown"
+    [condition] = re.findall(r"`await: (.+?)`", early.reason)
+    assert verdict_after({"await": condition}).outcome == "holds"

@@ -72,7 +72,7 @@ def test_a_late_return_violates_the_bound():
 def test_a_pod_that_is_never_replaced_violates_the_prediction():
     finding, _ = play(DELETE, profile="fast", more="disabled: [pod-creation]")
     assert (finding.outcome, "outage" in finding.figures) == ("violated", False)
-    assert "recreated was not seen" in finding.summary
+    assert "recreated: this step was not reached" in finding.summary
 
 
 def test_a_probe_takes_the_prediction_away_and_a_short_run_the_measure():
