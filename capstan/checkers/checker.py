@@ -159,6 +159,13 @@ def summarize(
     return Finding(check, "ok", f"holds for {looked_at} {what}", looked_at)
 
 
+def summarize_proof(
+    check: str, proof: Sequence[str], looked_at: int, what: str, evidence: Mapping[str, Any], hosts: Iterable[str]
+) -> Finding:
+    """Returns what `summarize` does, for sentences of which the first is a violation and others may explain one."""
+    return replace(summarize(check, proof[:1], looked_at, what, evidence, hosts=hosts), because=tuple(proof))
+
+
 Located = tuple[str, Sequence[str]]
 """The sentence of a violation, and the hosts or machines that it concerns."""
 

@@ -130,29 +130,24 @@ def is_on_side(run: Run, operation: Operation, side: str) -> bool:
 
 
 def side_name(run: Run, group: Sequence[str], number: int) -> str:
-    members = [host for host in run.meta.machines if host.startswith(STORE_PREFIX)]
-    inside = {machine_of(run, name) for name in group}
-    here = sum(run.meta.machines[host] in inside for host in members)
-    if 2 * here > len(members):
+    if _has_majority(run, group):
         return "majority"
-    return "minority" if members and _has_majority_side(run, members) else f"side {number}"
+    is_minority = any(_has_majority(run, side) for fault in partitions(run) for side in fault.groups)
+    return "minority" if is_minority else f"side {number}"
 
 
-def _has_majority_side(run: Run, members: Sequence[str]) -> bool:
-    for fault in partitions(run):
-        for group in fault.groups:
-            inside = {machine_of(run, name) for name in group}
-            if 2 * sum(run.meta.machines[host] in inside for host in members) > len(members):
-                return True
-    return False
+def _has_majority(run: Run, group: Sequence[str]) -> bool:
+    """Returns whether this side has the machines of most members of the store."""
+    members = [machine for host, machine in run.meta.machines.items() if host.startswith(STORE_PREFIX)]
+    inside = {machine_of(run, name) for name in group}
+    return 2 * sum(machine in inside for machine in members) > len(members)
 
 
 def faults_affecting(run: Run, name: str, since: float, end: float) -> list[InjectedFault]:
     """Faults on this host or its machine that were in force at some time from `since` to `end`."""
     names = {name, machine_of(run, name)}
-    return [
-        s for s in run.strikes if not s.error and s.since <= end and fault_end(s, run) >= since and _affects(s, names)
-    ]
+    in_force = (s for s in run.strikes if not s.error and s.since <= end and fault_end(s, run) >= since)
+    return [fault for fault in in_force if not names.isdisjoint(struck_by([fault]))]
 
 
 def struck_by(faults: Iterable[InjectedFault]) -> list[str]:
@@ -160,11 +155,6 @@ def struck_by(faults: Iterable[InjectedFault]) -> list[str]:
     return [
         name for fault in faults for group in ([fault.targets] if fault.targets else fault.groups) for name in group
     ]
-
-
-def _affects(fault: InjectedFault, names: set[str]) -> bool:
-    """Whether one of them is a target, or is on a side of a partition without targets."""
-    return not names.isdisjoint(struck_by([fault]))
 
 
 def explain_faults(run: Run, name: str, since: float, end: float) -> list[str]:

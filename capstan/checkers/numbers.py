@@ -1,10 +1,16 @@
 """Numbers in the sentences of findings."""
 
+import math
+
 MAX_DIGITS = 9
 
 
 def duration(seconds: float) -> str:
     return f"{1000 * seconds:.0f} ms" if seconds < 0.1 else f"{seconds:.2f} s"
+
+
+def end_time(until: float) -> str:
+    return "the end" if until == math.inf else f"{until:.3f} s"
 
 
 def apart(value: float, *others: float, digits: int = 1) -> str:

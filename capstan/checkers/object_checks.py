@@ -7,15 +7,16 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from capstan.checkers.checker import Finding, nothing_to_check
+from capstan.checkers.checker import Finding, summarize
+from capstan.checkers.options import Option
 from capstan.history.run import EVENT_SPOOLING, ObjectEvent, Run
 from cluster.api import meta
-from cluster.base.wording import and_more
 from cluster.journal.records import JOURNAL_SPOOLING
 
 Object = Mapping[str, Any]
 RawWatchEvent = Mapping[str, Any]
 """An event as a watch of the API delivers it: {"type": ADDED|MODIFIED|DELETED, "object": ...}."""
+SLACK = {"slack": Option("duration", "how stale the controller's cache may be", 1.0)}
 
 
 @dataclass(slots=True)
@@ -43,24 +44,9 @@ class ViolationCollector:
 
     def finding(self, what: str) -> Finding:
         """`what` was checked: "events of pods"."""
-        return replace(self._finding(what), open_until=tuple(self.open_until))
-
-    def _finding(self, what: str) -> Finding:
-        if self.violations:
-            evidence = {"objects": [list(entry) for entry in dict.fromkeys(self.objects)]}
-            summary = self.violations[0] + and_more(len(self.violations))
-            return Finding(
-                self.check,
-                "violated",
-                summary,
-                self.looked_at,
-                tuple(self.violations),
-                evidence,
-                hosts=tuple(self.hosts),
-            )
-        if not self.looked_at:
-            return nothing_to_check(self.check, what)
-        return Finding(self.check, "ok", f"holds for {self.looked_at} {what}", self.looked_at)
+        evidence = {"objects": [list(entry) for entry in dict.fromkeys(self.objects)]}
+        finding = summarize(self.check, self.violations, self.looked_at, what, evidence, hosts=self.hosts)
+        return replace(finding, because=tuple(self.violations), open_until=tuple(self.open_until))
 
 
 def object_reference(obj: Object) -> tuple[str, str, str]:
@@ -91,6 +77,13 @@ class ObjectCache:
         else:
             objects[key] = event.object
         return before
+
+    def follow(self, run: Run, *kinds: str) -> Iterator[tuple[ObjectEvent, Object | None]]:
+        """Applies each of the `observer_events`, and then yields it with the object before it."""
+        return ((event, self.apply(event)) for event in observer_events(run, *kinds))
+
+    def everything(self) -> list[Object]:
+        return [obj for by_key in self.kinds.values() for obj in by_key.values()]
 
 
 def observer_events(run: Run, *kinds: str) -> Iterator[ObjectEvent]:

@@ -9,15 +9,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from capstan.checkers.checker import (
-    MAX_SENTENCES,
-    Check,
-    Finding,
-    Needs,
-    nothing_to_check,
-    summarize,
-)
-from capstan.checkers.fault_windows import STORE_PREFIX
+from capstan.checkers.checker import MAX_SENTENCES, Check, Finding, Needs, nothing_to_check, summarize
+from capstan.checkers.fault_windows import STORE_PREFIX, machine_of
 from capstan.checkers.options import Option, Options
 from capstan.history.run import Run
 from cluster.config import timers
@@ -46,13 +39,10 @@ class RaftEvent:
         return value if type(value) is int else 0
 
 
-def raft_events(records: Iterable[Record], event: str) -> list[RaftEvent]:
-    """Events of the store's members: other components have a "role" too, but no term."""
-    return list(_stream(records, event))
+def raft_events(records: Iterable[Record], event: str) -> Iterator[RaftEvent]:
+    """Yields the events of the store's members: other components have a "role" too, but no term.
 
-
-def _stream(records: Iterable[Record], event: str) -> Iterator[RaftEvent]:
-    """Yields the same one by one. A long run has too many states of logs for a list."""
+    A long run has too many states of logs for a list."""
     for number, r in JOURNAL_SPOOLING.numbered(records, (event,)):
         if len(r) == 6 and isinstance(r[5], Mapping) and type(r[5].get("term")) is int:
             yield RaftEvent(number, float(r[0]), str(r[2]), int(r[3]), r[5])
@@ -78,7 +68,7 @@ def _duplicate_leaders(roles: Iterable[RaftEvent]) -> Iterator[tuple[RaftEvent, 
 
 
 def _check_one_leader_per_term(run: Run, _: Options) -> Finding:
-    roles = raft_events(run.records, "role")
+    roles = list(raft_events(run.records, "role"))
     violations: list[RaftViolation] = [
         (
             f"term {first.get('term')} has two leaders: {first.label} from {first.time:.3f} s and {second.label} from "
@@ -95,30 +85,20 @@ def _check_terms_monotonic(run: Run, _: Options) -> Finding:
     if "etcd" in run.meta.programs.values():
         text = "etcd logs a term before it has saved it, so its log does not show whether terms are durable"
         return Finding("term-never-back", "unknown", text)
-    roles = raft_events(run.records, "role")
+    roles = list(raft_events(run.records, "role"))
     violations: list[RaftViolation] = []
     newest: dict[str, RaftEvent] = {}
-    wiped = _wiped_hosts(run)
+    wiped = {target for fault in run.strikes if fault.did("wiped") for target in fault.targets}
     for event in roles:
         before = newest.get(event.host)
-        if before is not None and event.boot != before.boot and event.host in wiped:
+        was_wiped = event.host in wiped or machine_of(run, event.host) in wiped
+        if before is not None and event.boot != before.boot and was_wiped:
             before = None
         if before is not None and event.get("term") < before.get("term"):
             text = f"the term of {event.label} went back from {before.get('term')} at {before.time:.3f} s to"
             violations.append((f"{text} {event.get('term')} at {event.time:.3f} s", [before.number, event.number]))
         newest[event.host] = event
     return _finding(run, "term-never-back", violations, len(roles), "role changes")
-
-
-def _wiped_hosts(run: Run) -> set[str]:
-    """Hosts whose disk a fault wiped."""
-    return {
-        name
-        for fault in run.strikes
-        if fault.did("wiped")
-        for target in fault.targets
-        for name in (target, *(h for h, machine in run.meta.machines.items() if machine == target))
-    }
 
 
 def _check_removed_members(run: Run, options: Options) -> Finding:
@@ -149,7 +129,7 @@ def _check_removed_members(run: Run, options: Options) -> Finding:
 def _check_commit_index(run: Run, _: Options) -> Finding:
     """Within a boot no index goes back, only committed entries are applied, and no log loses committed entries."""
     violations: list[RaftViolation] = []
-    for before, event in _consecutive_events(_stream(run.records, "log")):
+    for before, event in _consecutive_events(raft_events(run.records, "log")):
         for name in ("commit", "applied", "snapshot"):
             if event.get(name) < before.get(name):
                 text = f"{event.label}: {name} index went back from {before.get(name)} at {before.time:.3f} s to"
@@ -159,7 +139,7 @@ def _check_commit_index(run: Run, _: Options) -> Finding:
             text += f" {before.get('commit')} was committed at {before.time:.3f} s"
             violations.append((text, [before.number, event.number]))
     looked_at = 0
-    for event in _stream(run.records, "log"):
+    for event in raft_events(run.records, "log"):
         looked_at += 1
         if event.get("applied") > event.get("commit"):
             text = f"{event.label} had applied index {event.get('applied')} at {event.time:.3f} s, but only"
@@ -183,33 +163,29 @@ def _consecutive_events(events: Iterable[RaftEvent]) -> Iterator[tuple[RaftEvent
 def _check_leader_completeness(run: Run, _: Options) -> Finding:
     """A new leader's first "log" event of its term must have the last entry that was committed in earlier terms."""
     leaders = [e for e in raft_events(run.records, "role") if e.data.get("role") == "leader"]
-    logs = _telling_logs(_stream(run.records, "log"), leaders)
+    logs = _telling_logs(raft_events(run.records, "log"), leaders)
     violations: list[RaftViolation] = []
     looked_at = 0
     for leader in leaders:
-        own = _next_log_event(logs, leader)
+        own = next((e for e in logs if e.number > leader.number and e.label == leader.label), None)
         earlier = [e for e in logs if e.time <= leader.time and e.get("term") < leader.get("term")]
         if own is None or not earlier or own.get("term") != leader.get("term"):
             continue
         looked_at += 1
         newest = max(earlier, key=lambda e: e.get("commit"))
-        if own.get("last") < newest.get("commit"):
-            text = (
-                f"{leader.label} was elected in term {leader.get('term')} at {leader.time:.3f} s with a log that ends "
-                f"at index {own.get('last')}, though {newest.label} had committed index {newest.get('commit')} at "
-                f"{newest.time:.3f} s"
-            )
-            violations.append((text, [leader.number, own.number, newest.number]))
-            continue
         index = newest.get("commit")
         committed_term, own_term = _term_at(newest, index), _term_at(own, index)
-        if committed_term and own_term and committed_term != own_term:
-            text = (
-                f"{leader.label} was elected in term {leader.get('term')} at {leader.time:.3f} s with an entry of term "
-                f"{own_term} at index {index}, though {newest.label} had committed one of term {committed_term} there "
-                f"at {newest.time:.3f} s"
-            )
-            violations.append((text, [leader.number, own.number, newest.number]))
+        if own.get("last") < index:
+            had, committed = f"a log that ends at index {own.get('last')}", f"index {index}"
+        elif committed_term and own_term and committed_term != own_term:
+            had, committed = f"an entry of term {own_term} at index {index}", f"one of term {committed_term} there"
+        else:
+            continue
+        text = (
+            f"{leader.label} was elected in term {leader.get('term')} at {leader.time:.3f} s with {had}, though "
+            f"{newest.label} had committed {committed} at {newest.time:.3f} s"
+        )
+        violations.append((text, [leader.number, own.number, newest.number]))
     return _finding(run, "leader-completeness", violations, looked_at, "new leaders with a known log")
 
 
@@ -234,18 +210,13 @@ def _telling_logs(logs: Iterable[RaftEvent], leaders: Sequence[RaftEvent]) -> li
     return [telling[number] for number in sorted(telling)]
 
 
-def _next_log_event(logs: Sequence[RaftEvent], leader: RaftEvent) -> RaftEvent | None:
-    same = (e for e in logs if e.number > leader.number and (e.host, e.boot) == (leader.host, leader.boot))
-    return next(same, None)
-
-
 def _check_state_machine_safety(run: Run, _: Options) -> Finding:
     """Compares the state's hash of members at the same applied index ("hash" in a log event, if there is one), and of
     the replicas' final states at the same revision."""
     states: dict[int, RaftEvent] = {}
     violations: list[RaftViolation] = []
     looked_at = 0
-    for event in _stream(run.records, "log"):
+    for event in raft_events(run.records, "log"):
         if "hash" not in event.data:
             continue
         looked_at += 1

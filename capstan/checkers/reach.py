@@ -49,7 +49,7 @@ class Reach:
         for senders, receivers in self._cuts:
             if here == there and sender not in senders and receiver not in receivers:
                 continue
-            if _is_among(senders, sender, here) and _is_among(receivers, receiver, there):
+            if is_among(senders, sender, here) and is_among(receivers, receiver, there):
                 return True
         return False
 
@@ -66,7 +66,8 @@ class Reach:
         return not any(since <= time < until for since, until in self.absences(host))
 
 
-def _is_among(names: Collection[str], host: str, machine: str) -> bool:
+def is_among(names: Collection[str], host: str, machine: str) -> bool:
+    """No names stand for all hosts."""
     return not names or host in names or machine in names
 
 

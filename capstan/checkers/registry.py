@@ -70,6 +70,7 @@ from capstan.federation.checkers import cluster_failover, convergence, hub_loss,
 from capstan.history.host_states import INVARIANT, is_unfinished
 from capstan.history.run import EVENT_SPOOLING, Run, TimelineEvent
 from cluster.api.meta import revision_of
+from cluster.api.pod_health import container_statuses
 from cluster.base.errors import UsageError
 
 
@@ -282,14 +283,11 @@ def _subject_of_all(grounds: Grounds, results: Sequence[CheckResult]) -> Subject
 
 
 def _pods_ran(run: Run) -> bool:
-    statuses = (event.object.get("status") or {} for event in EVENT_SPOOLING.select(run.events, ("Pod",)))
-    return any(
-        "running" in state or "terminated" in state
-        for status in statuses
-        for part in ("initContainerStatuses", "containerStatuses")
-        for container in status.get(part) or ()
-        for state in (container.get("state") or {}, container.get("lastState") or {})
-    )
+    for event in EVENT_SPOOLING.select(run.events, ("Pod",)):
+        for status in container_statuses(event.object):
+            if {"running", "terminated"} & {*(status.get("state") or ()), *(status.get("lastState") or ())}:
+                return True
+    return False
 
 
 def _after_own_exception(run: Run, results: tuple[CheckResult, ...]) -> Verdict | None:

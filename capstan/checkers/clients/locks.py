@@ -4,14 +4,15 @@ A client holds a lock from the answer to its acquire until it sends the release,
 two holds are compared in time; the check "linearizable" searches for an order of the operations instead.
 """
 
-import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from capstan.checkers.checker import MAX_SENTENCES, Check, Finding, Needs, nothing_to_check
+from capstan.checkers.checker import MAX_SENTENCES, Check, Finding, Needs, nothing_to_check, summarize_proof
 from capstan.checkers.fault_windows import explain_faults
-from capstan.checkers.linearizability.lock_models import parse_acquire
+from capstan.checkers.grouping import grouped
+from capstan.checkers.linearizability.lock_models import parse_acquire, reports_expired
+from capstan.checkers.numbers import end_time
 from capstan.checkers.options import Option, Options
 from capstan.history.record import Operation
 from capstan.history.run import Run
@@ -78,20 +79,12 @@ def _check_lock_exclusive(run: Run, options: Options) -> Finding:
     if not sentences and (clients := len({hold.client for hold in found})) < options["holders"]:
         summary = f"only {counted(clients, 'client')} held a lock, and at least {options['holders']} should have"
         return Finding("lock-exclusive", "unknown", summary, len(found))
-    if not sentences:
-        return Finding("lock-exclusive", "ok", f"holds for {len(found)} lock holders", len(found))
-    return Finding(
-        "lock-exclusive", "violated", sentences[0], len(found), sentences, {"operations": numbers[:50]}, hosts=sites
-    )
+    return summarize_proof("lock-exclusive", sentences, len(found), "lock holders", {"operations": numbers[:50]}, sites)
 
 
 def _describe_overlap(run: Run, first: LockHold, second: LockHold) -> Iterator[str]:
-    until = "the end" if first.until == math.inf else f"{first.until:.3f} s"
-    over = "the end" if second.until == math.inf else f"{second.until:.3f} s"
-    yield (
-        f'{first.owner} held "{first.key}" from {first.since:.3f} s to {until}, and {second.owner} from '
-        f"{second.since:.3f} s to {over}"
-    )
+    earlier, later = (f"from {hold.since:.3f} s to {end_time(hold.until)}" for hold in (first, second))
+    yield f'{first.owner} held "{first.key}" {earlier}, and {second.owner} {later}'
     for site in dict.fromkeys((first.site, second.site)):
         yield from explain_faults(run, site, first.since, second.since)
 
@@ -100,10 +93,7 @@ def _check_lease_not_early(run: Run, options: Options) -> Finding:
     """A lease lives for its granted time, counted from the start of the grant or of the last keepalive."""
     promises: dict[str, list[tuple[int, float]]] = {}
     granted: dict[str, float] = {}
-    revokes: dict[str, list[Operation]] = {}
-    for o in run.operations:
-        if o.kind == "revoke" and o.outcome != "fail":
-            revokes.setdefault(o.key, []).append(o)
+    revokes = grouped((o for o in run.operations if o.kind == "revoke" and o.outcome != "fail"), lambda o: o.key)
     looked_at = 0
     sentences: list[str] = []
     numbers: list[int] = []
@@ -113,7 +103,7 @@ def _check_lease_not_early(run: Run, options: Options) -> Finding:
             promises[o.key], granted[o.key] = [(number, float(o.value))], o.start
         elif o.key in promises and o.outcome == "ok" and o.kind in ("keepalive", "read"):
             looked_at += 1
-            if not _reports_expired(o):
+            if not reports_expired(o):
                 if o.kind == "keepalive":
                     promises[o.key].append((number, promises[o.key][0][1]))
             elif not any(granted[o.key] <= r.end and r.start <= o.end for r in revokes.get(o.key, ())):
@@ -124,14 +114,8 @@ def _check_lease_not_early(run: Run, options: Options) -> Finding:
                     numbers += [broken, number]
     if not looked_at:
         return nothing_to_check("lease-not-early", "answers about a granted lease")
-    if not sentences:
-        return Finding("lease-not-early", "ok", f"holds for {looked_at} answers", looked_at)
     evidence, sites = {"operations": numbers[:50]}, [run.operations[number].site for number in numbers]
-    return Finding("lease-not-early", "violated", sentences[0], looked_at, sentences, evidence, hosts=sites)
-
-
-def _reports_expired(o: Operation) -> bool:
-    return o.result is False or (o.kind == "read" and o.result is None)
+    return summarize_proof("lease-not-early", sentences, looked_at, "answers", evidence, sites)
 
 
 def _broken_promise(

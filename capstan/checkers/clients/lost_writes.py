@@ -10,7 +10,7 @@ from typing import Any
 from capstan.checkers.checker import Check, CheckOutcome, Finding, Needs, summarize
 from capstan.checkers.clients.final_readers import FinalRead, FinalReaders, some_names
 from capstan.checkers.clients.rollbacks import WITHOUT_ONE_REVISION, final_revision, rolled_back
-from capstan.checkers.clients.sessions import written_value
+from capstan.checkers.clients.sessions import came_before, written_value
 from capstan.checkers.datatypes.tally import noting_left_out
 from capstan.checkers.options import Option, Options
 from capstan.checkers.validity.own_clients import values_read, values_written
@@ -43,8 +43,7 @@ def _keys(history: Sequence[Operation]) -> dict[str, _Key]:
             if o.outcome == "ok":
                 key.reads.append(number)
         elif o.result is not False:
-            value = None if o.kind == "delete" else written_value(o)
-            (key.refused if o.outcome == "fail" else key.writes).setdefault(value, []).append(number)
+            (key.refused if o.outcome == "fail" else key.writes).setdefault(written_value(o), []).append(number)
             if o.outcome != "fail":
                 key.changed.append(number)
     return keys
@@ -261,13 +260,12 @@ def _written_by(history: Sequence[Operation], key: _Key, value: Any) -> float:
 
 def _conflicts(rows: Sequence[Mapping[str, Any]]) -> list[tuple[str, int]]:
     """(key, number of dropped writes) of each conflict once: every replica that found it reports it."""
-    found: dict[Any, tuple[str, int]] = {}
+    found: dict[tuple[str, Any], int] = {}
     for number, row in enumerate(rows):
         name, writes = str(row.get("key")), int(row.get("writes", 1))
         stamp = freeze(row["stamp"]) if "stamp" in row else number
-        before = found.get((name, stamp), (name, 0))
-        found[name, stamp] = max(before, (name, writes), key=lambda pair: pair[1])
-    return list(found.values())
+        found[name, stamp] = max(found.get((name, stamp), 0), writes)
+    return [(name, writes) for (name, _), writes in found.items()]
 
 
 def _final_value(
@@ -298,16 +296,10 @@ def _find_lost_writes(
         if not writers:
             if o.kind != "delete":
                 yield f'the {o.sentence()} was acknowledged, but at the end "{name}" does not exist', (number,)
-        elif all(_before(history[writer], o) for writer in writers):
+        elif all(came_before(history[writer], o) for writer in writers):
             survivor = history[writers[-1]]
             text = f"the {o.sentence()} was acknowledged after the {survivor.sentence()},"
             yield f'{text} but at the end "{name}" is {value!r}', (number, writers[-1])
-
-
-def _before(a: Operation, b: Operation) -> bool:
-    if a.revision and b.revision:
-        return a.revision < b.revision
-    return a.end < b.start
 
 
 def _judge_lists(run: Run, readers: FinalReaders, losses: _Losses) -> None:
@@ -452,7 +444,7 @@ def _find_reappeared_values(
             replaced.pop(o.result)
         if latest is not None and history[latest].result != o.result and history[latest].end < o.start:
             before = history[latest].result
-            if before in once and o.result in once and _before(history[once[before]], history[once[o.result]]):
+            if before in once and o.result in once and came_before(history[once[before]], history[once[o.result]]):
                 replaced.setdefault(before, number)
         latest = number
 

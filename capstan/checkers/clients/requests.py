@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from capstan.checkers.clients.final_readers import some_names
 from capstan.checkers.fault_windows import Window, cuts_of
+from capstan.checkers.grouping import grouped
 from capstan.checkers.numbers import duration
 from capstan.history.record import CLIENT_OFF, FINAL_MODE, NEVER, Operation, Outcome
 from capstan.history.run import AT_ONCE, Run
@@ -95,6 +96,10 @@ def workload_of(operation: Operation) -> str:
     return operation.workload or operation.client.rpartition("-client-")[0]
 
 
+def asks_store(run: Run, operation: Operation) -> bool:
+    return not operation.asks_service and operation.workload not in run.meta.own_clients
+
+
 def group_of(operation: Operation) -> str:
     """Returns its workload and site: "front at worker-0"."""
     return " at ".join(filter(None, (workload_of(operation), operation.site)))
@@ -108,10 +113,7 @@ def matching_operations(run: Run) -> str:
 
 
 def by_group(requests: Iterable[Request]) -> dict[str, list[Request]]:
-    groups: dict[str, list[Request]] = {}
-    for request in requests:
-        groups.setdefault(group_of(request.operation), []).append(request)
-    return groups
+    return grouped(requests, lambda request: group_of(request.operation))
 
 
 def answers(requests: Iterable[Request]) -> list[tuple[str, int]]:

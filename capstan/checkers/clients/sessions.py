@@ -13,13 +13,13 @@ from capstan.checkers.options import Option, Options
 from capstan.history.record import Operation
 from capstan.history.run import Run
 
-GUARANTEES = ("monotonic-reads", "read-your-writes", "monotonic-writes", "writes-follow-reads")
 MEANINGS = {
     "monotonic-reads": "a client never reads an older version than it has read before",
     "read-your-writes": "a client reads its own writes or newer ones",
     "monotonic-writes": "a client's writes take effect in the order in which it made them",
     "writes-follow-reads": "a client's write takes effect after the versions that it had read",
 }
+GUARANTEES = tuple(MEANINGS)
 _NEED_REVISIONS = ("monotonic-writes", "writes-follow-reads")
 KINDS = ("read", "write", "cas", "delete")
 SessionViolation = tuple[str, tuple[int, int]]
@@ -42,21 +42,23 @@ class _Versions:
         """The write whose value the read returned, if that is known."""
         return self.writers.get((read.key, read.result)) if read.result is not None else None
 
-    def is_older(self, a: int, b: int) -> bool:
-        """Whether write `a` certainly came before write `b`: by revision, else by time."""
-        first, second = self.history[a], self.history[b]
-        if first.revision and second.revision:
-            return first.revision < second.revision
-        return first.end < second.start
-
 
 def _writes(o: Operation) -> bool:
     return o.kind in ("write", "cas") and not (o.outcome == "ok" and o.result is False)
 
 
 def written_value(o: Operation) -> Any:
-    """The value that a write or cas gives its key."""
+    """Returns the value that a write, cas or delete gives its key. A deleted key has None."""
+    if o.kind == "delete":
+        return None
     return o.value[1] if o.kind == "cas" else o.value
+
+
+def came_before(a: Operation, b: Operation) -> bool:
+    """Returns whether write `a` certainly came before write `b`: by revision, else by time."""
+    if a.revision and b.revision:
+        return a.revision < b.revision
+    return a.end < b.start
 
 
 def _sessions(history: Sequence[Operation], mode: str) -> Iterator[list[int]]:
@@ -101,7 +103,7 @@ def _is_older(v: _Versions, read: Operation, before: Operation) -> str:
     if read.result is None:
         return "" if _may_be_deleted(v, read) else "the key no longer exists, though it was not deleted"
     mine = v.write_read_by(read)
-    if mine is None or not v.is_older(mine, known):
+    if mine is None or not came_before(v.history[mine], v.history[known]):
         return ""
     return f"{read.result!r} was written before {before.result!r}"
 
@@ -131,7 +133,7 @@ def _read_your_writes(v: _Versions, session: Sequence[int]) -> Iterator[SessionV
             mine = own[o.key]
             read = v.write_read_by(o)
             gone = o.result is None and not _may_be_deleted(v, o)
-            if gone or (read is not None and read != mine and v.is_older(read, mine)):
+            if gone or (read is not None and read != mine and came_before(v.history[read], v.history[mine])):
                 yield _violation(v.history, mine, number, f"the {o.sentence()}")
 
 
@@ -139,9 +141,7 @@ def _monotonic_writes(v: _Versions, session: Sequence[int]) -> Iterator[SessionV
     before: int | None = None
     for number in session:
         o = v.history[number]
-        if not o.revision or not (_writes(o) or o.result is True):
-            continue
-        if o.kind == "read":
+        if o.kind == "read" or not o.revision or not (_writes(o) or o.result is True):
             continue
         if before is not None and o.revision <= v.history[before].revision:
             text = f"at revision {v.history[before].revision}, the {o.sentence()} got revision {o.revision}"
@@ -172,13 +172,8 @@ _RULES: Mapping[str, Callable[[_Versions, Sequence[int]], Iterator[SessionViolat
 
 def _looked_at(history: Sequence[Operation], guarantee: str, mode: str) -> int:
     """How many pairs of operations in the sessions the guarantee applies to."""
-    pairs = {
-        "monotonic-reads": (1, 1),
-        "read-your-writes": (0, 1),
-        "monotonic-writes": (0, 0),
-        "writes-follow-reads": (1, 0),
-    }
-    first, second = pairs[guarantee]  # 1: a read, 0: a write
+    first_reads = guarantee in ("monotonic-reads", "writes-follow-reads")
+    second_reads = guarantee in ("monotonic-reads", "read-your-writes")
     count = 0
     for session in _sessions(history, mode):
         before = False
@@ -186,8 +181,8 @@ def _looked_at(history: Sequence[Operation], guarantee: str, mode: str) -> int:
             reads = history[number].kind == "read"
             if guarantee in _NEED_REVISIONS and not history[number].revision:
                 continue
-            count += before and reads == bool(second)
-            before = before or reads == bool(first)
+            count += before and reads == second_reads
+            before = before or reads == first_reads
     return count
 
 

@@ -7,14 +7,14 @@ acknowledged before it began, so concurrent writes never make it stale.
 import math
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
-from typing import Any
 
 from capstan.checkers.checker import Check, Finding, Needs, nothing_to_check
 from capstan.checkers.clients.sessions import written_value
 from capstan.checkers.datatypes.tally import noting_left_out
 from capstan.checkers.fault_windows import DURING_OPTION, counted_windows, in_any_window, is_on_side
+from capstan.checkers.grouping import grouped
 from capstan.checkers.numbers import apart, percent
 from capstan.checkers.options import Option, Options
 from capstan.history.record import Operation
@@ -39,9 +39,7 @@ class _Writes:
     `soonest`: for each acknowledged write the earliest end of it and all later ones, with that write's number."""
 
     def __init__(self, history: Sequence[Operation], numbers: Sequence[int]) -> None:
-        self.values: dict[Any, list[int]] = {}
-        for number in numbers:
-            self.values.setdefault(_value_after(history[number]), []).append(number)
+        self.values = grouped(numbers, lambda number: written_value(history[number]))
         acknowledged = [n for n in numbers if history[n].outcome == "ok"]
         self.numbers = sorted(acknowledged, key=lambda n: history[n].start)
         self.starts = [history[n].start for n in self.numbers]
@@ -54,20 +52,13 @@ class _Writes:
         self.soonest.reverse()
 
 
-def _value_after(o: Operation) -> Any:
-    return None if o.kind == "delete" else written_value(o)
-
-
 def _is_write(o: Operation) -> bool:
     return o.kind in ("write", "cas", "delete") and o.outcome != "fail" and o.result is not False
 
 
 def measure_staleness(history: Sequence[Operation]) -> list[ReadStaleness]:
     """For each answered read whose value identifies the write that it saw; takes n log n time."""
-    by_key: dict[str, list[int]] = {}
-    for number, o in enumerate(history):
-        if _is_write(o):
-            by_key.setdefault(o.key, []).append(number)
+    by_key = grouped((number for number, o in enumerate(history) if _is_write(o)), lambda number: history[number].key)
     writes = {key: _Writes(history, numbers) for key, numbers in by_key.items()}
     reads = [(number, o) for number, o in enumerate(history) if o.kind == "read" and o.outcome == "ok"]
     seen_by = _first_seen(history, (read for _, read in reads), writes)
@@ -130,20 +121,14 @@ def _judge_staleness(run: Run, counted: Sequence[ReadStaleness], options: Option
     stale = figures["stale"]
     seconds = apart(worst.seconds, options["atMost"] or 0.0, digits=3)
     summary = f"{percent(stale, options['share'])} of {len(counted)} reads were stale, by up to {seconds} s"
+    finding = Finding("staleness", "ok", summary, len(counted), sentences, figures=figures)
     if all(limit is None for limit in limits):
-        return Finding(
-            "staleness",
-            "unknown",
-            f"{summary}; no limit is set, so give `atMost`",
-            len(counted),
-            sentences,
-            figures=figures,
-        )
+        return replace(finding, outcome="unknown", summary=f"{summary}; no limit is set, so give `atMost`")
     late = options["atMost"] is not None and figures["oldest"] > options["atMost"]
     behind = options["versions"] is not None and figures["mostVersions"] > options["versions"]
     often = options["share"] is not None and stale > options["share"]
     if not (late or behind or often):
-        return Finding("staleness", "ok", summary, len(counted), sentences, figures=figures)
+        return finding
     worst = max(counted, key=lambda s: s.versions) if behind and not late else worst
     read, write = history[worst.number], history[worst.missed]
     sentence = (
@@ -152,16 +137,8 @@ def _judge_staleness(run: Run, counted: Sequence[ReadStaleness], options: Option
     )
     evidence = {"operations": [worst.number, worst.missed]}
     sites = sorted({history[each.number].site for each in counted})
-    return Finding(
-        "staleness",
-        "violated",
-        f"{summary}: {sentence}",
-        len(counted),
-        [sentence, *sentences],
-        evidence,
-        figures,
-        hosts=sites,
-    )
+    finding = replace(finding, outcome="violated", summary=f"{summary}: {sentence}")
+    return replace(finding, because=[sentence, *sentences], evidence=evidence, hosts=sites)
 
 
 def _counts(run: Run, o: Operation, options: Options, chosen: Sequence[tuple[float, float]]) -> bool:
@@ -184,10 +161,8 @@ def _figures(found: Sequence[ReadStaleness]) -> dict[str, float]:
 
 def _describe_groups(run: Run, found: Sequence[ReadStaleness]) -> list[str]:
     """A sentence for each read mode and site."""
-    groups: dict[tuple[str, str], list[ReadStaleness]] = {}
-    for staleness in found:
-        o = run.operations[staleness.number]
-        groups.setdefault((o.mode or "plain", o.site), []).append(staleness)
+    history = run.operations
+    groups = grouped(found, lambda read: (history[read.number].mode or "plain", history[read.number].site))
     return [
         f"{mode} reads{f' at {site}' if site else ''}: {sum(s.versions > 0 for s in group)} of {len(group)} stale, by "
         f"up to {max(s.seconds for s in group):.3f} s and {max(s.versions for s in group)} writes"

@@ -36,9 +36,8 @@ def _watchers(watches: Sequence[StoreWatchEvent]) -> dict[str, _Watcher]:
         if seen.mode == "lost":
             watcher.gaps.append((newest.get(seen.watcher, 0), seen.revision))
         elif seen.mode == "began":
-            watcher.start_revision = (
-                seen.revision if watcher.start_revision is None and not watcher.events else watcher.start_revision
-            )
+            if watcher.start_revision is None and not watcher.events:
+                watcher.start_revision = seen.revision
             continue
         else:
             watcher.events.append(number)

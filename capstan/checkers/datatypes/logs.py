@@ -26,6 +26,7 @@ from capstan.checkers.datatypes.log_entries import Entry, Log, batches_of, logs_
 from capstan.checkers.datatypes.log_isolation import judge_isolation
 from capstan.checkers.datatypes.log_losses import judge_consumed, judge_delivery, judge_final_polls
 from capstan.checkers.datatypes.tally import Tally, course_finding
+from capstan.checkers.grouping import grouped
 from capstan.history.record import REWIND_MODE, Operation
 
 _TWO_MESSAGES = (
@@ -103,11 +104,8 @@ def _never_sent(key: str, log: Log, tally: Tally) -> None:
 
 
 def _assignments(history: Sequence[Operation]) -> dict[int, list[Operation]]:
-    found: dict[int, list[Operation]] = defaultdict(list)
-    for o in history:
-        if o.kind in ("assign", "subscribe") and o.outcome != "fail":
-            found[o.process].append(o)
-    return found
+    made = (o for o in history if o.kind in ("assign", "subscribe") and o.outcome != "fail")
+    return grouped(made, attrgetter("process"))
 
 
 def _must_follow(before: Entry, later: Entry, assignments: Sequence[Operation]) -> bool:

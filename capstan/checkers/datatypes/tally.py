@@ -3,10 +3,13 @@
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from operator import attrgetter
 from typing import Any, NamedTuple
 
-from capstan.checkers.checker import MAX_SENTENCES, Finding, nothing_to_check
+from capstan.checkers.checker import MAX_SENTENCES, Finding, summarize_proof
+from capstan.checkers.grouping import grouped
 from capstan.history.record import Operation
+from cluster.base.wording import and_more
 
 LOSSES = ("lost", "lost-write")
 """The anomalies whose first operation is a write that was lost."""
@@ -69,10 +72,7 @@ class Tally:
 
 
 def by_key(history: Iterable[Operation]) -> Iterable[list[Operation]]:
-    keys: dict[str, list[Operation]] = {}
-    for o in history:
-        keys.setdefault(o.key, []).append(o)
-    return keys.values()
+    return grouped(history, attrgetter("key")).values()
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,22 +99,17 @@ def _sentence(remark: Remark, server: Callable[[Operation], str]) -> str:
 
 
 def _finding(name: str, tally: Tally, remarks: Sequence[Remark], word: Callable[[Remark], str]) -> Finding:
-    if remarks:
-        because, hosts = tuple(map(word, remarks)), tuple(o.site for r in remarks for o in r.operations if o.site)
-        return Finding(name, "violated", because[0], tally.judged, because, hosts=hosts)
-    if tally.gaps:
+    if tally.gaps and not remarks:
         return Finding(name, "unknown", word(tally.gaps[0]), tally.judged, missing="data")
-    if not tally.judged:
-        return nothing_to_check(name, tally.unit)
-    return Finding(name, "ok", f"holds for {tally.judged} {tally.unit}", tally.judged)
+    hosts = (o.site for remark in remarks for o in remark.operations if o.site)
+    return summarize_proof(name, list(map(word, remarks)), tally.judged, tally.unit, {}, hosts)
 
 
 def course_finding(name: str, tally: Tally) -> Finding:
     """Returns the short finding of the course, in which each operation's `site` is the node that answered it."""
     remarks = [remark for kept in tally.anomalies.values() for remark in kept][:MAX_SENTENCES]
     finding = _finding(name, tally, remarks, lambda remark: _sentence(remark, lambda o: o.site))
-    more = sum(tally.counts[kind] for kind in tally.anomalies) - 1
-    return replace(finding, summary=f"{finding.summary} (and {more} more)") if more > 0 else finding
+    return replace(finding, summary=finding.summary + and_more(sum(tally.counts[kind] for kind in tally.anomalies)))
 
 
 def full_finding(name: str, tally: Tally, history: Sequence[Operation]) -> Finding:

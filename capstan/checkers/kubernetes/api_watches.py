@@ -6,13 +6,14 @@ included, and "cached" {kind, key, revision, gone} at each change of their cache
 """
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
 from capstan.checkers.checker import Check, Finding, Needs
 from capstan.checkers.fault_windows import fault_end, hitting
 from capstan.checkers.kubernetes.containers import longest_reconnect
 from capstan.checkers.object_checks import (
+    Object,
     ObjectCache,
     ViolationCollector,
     describe_object,
@@ -33,60 +34,38 @@ def check_watch_complete(run: Run, _: Options) -> Finding:
         kind = str(data["kind"])
         if kind not in events:
             events[kind] = {meta.revision_of(event.object): event for event in observer_events(run, kind)}
-        _check_watch(violations, watcher, data, events[kind])
+        if found := _first_flaw(violations, data, events[kind]):
+            flaw, shown = found
+            watch = f"the watch of {kind} by {watcher} at {data['server']} from resourceVersion {data['since']} on"
+            violations.add_violation(f"{watch} {flaw}", *shown, hosts=(watcher, data["server"]))
     return violations.finding("events of watches")
 
 
-def _check_watch(
-    violations: ViolationCollector, watcher: str, data: Mapping[str, Any], events: Mapping[int, ObjectEvent]
-) -> None:
-    """`events`: by resourceVersion, what the watch had to deliver."""
-    watch = f"the watch of {data['kind']} by {watcher} at {data['server']} from resourceVersion {data['since']} on"
-    hosts = (watcher, data["server"])
+def _first_flaw(
+    violations: ViolationCollector, data: Mapping[str, Any], events: Mapping[int, ObjectEvent]
+) -> tuple[str, list[Object]] | None:
+    """Returns what one watch did wrong, with the objects that show it. It had to deliver `events`, by their version."""
     newest: int = data["since"]
-    expected: Sequence[int] = sorted(revision for revision in events if revision > newest)
+    expected = sorted(revision for revision in events if revision > newest)
     place = 0
     for revision, type, key in data["told"]:
         if type == "BOOKMARK":
-            missed = [r for r in expected[place:] if r <= revision]
-            if missed:
-                _report_missed(violations, f"{watch} sent a bookmark at {revision}", missed, events, hosts)
-                return
-            newest = max(newest, revision)
-            continue
-        violations.looked_at += 1
-        if revision <= newest:
-            violations.add_violation(
-                f"{watch} delivered {key} at {revision} after {newest}: out of order, or twice", hosts=hosts
-            )
-            return
-        missed = [r for r in expected[place:] if r < revision]
+            did, missed = f"sent a bookmark at {revision}", [r for r in expected[place:] if r <= revision]
+        else:
+            did, missed = f"delivered {key} at {revision}", [r for r in expected[place:] if r < revision]
+            violations.looked_at += 1
+            if revision <= newest:
+                return f"{did} after {newest}: out of order, or twice", []
+            if not missed and revision not in events:
+                return f"{did}, a version that never existed", []
+            place += 1
         if missed:
-            _report_missed(violations, f"{watch} delivered {key} at {revision}", missed, events, hosts)
-            return
-        if place >= len(expected) or expected[place] != revision:
-            violations.add_violation(
-                f"{watch} delivered {key} at {revision}, a version that never existed", hosts=hosts
-            )
-            return
-        newest = revision
-        place += 1
-
-
-def _report_missed(
-    violations: ViolationCollector,
-    prefix: str,
-    missed: Sequence[int],
-    events: Mapping[int, ObjectEvent],
-    hosts: Sequence[str],
-) -> None:
-    first = events[missed[0]]
-    more = f", nor {len(missed) - 1} later changes" if len(missed) > 1 else ""
-    violations.add_violation(
-        f"{prefix}, but not {meta.key_of(first.object)}, {first.type} at {missed[0]} ({first.time:.3f} s){more}",
-        first.object,
-        hosts=hosts,
-    )
+            first = events[missed[0]]
+            change = f"{meta.key_of(first.object)}, {first.type} at {missed[0]} ({first.time:.3f} s)"
+            more = f", nor {len(missed) - 1} later changes" if len(missed) > 1 else ""
+            return f"{did}, but not {change}{more}", [first.object]
+        newest = max(newest, revision)
+    return None
 
 
 def check_client_caches(run: Run, _: Options) -> Finding:

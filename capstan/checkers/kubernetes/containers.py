@@ -57,12 +57,11 @@ def container_runs(run: Run) -> list[ContainerRun]:
     found: list[ContainerRun] = []
     live: dict[str, dict[str, ContainerRun]] = {}
     down: dict[str, float] = {}
-    for time, host, data, event in journal_events(
-        run, "container", "containers", "orphan-removed", "crash", "exit", "poweroff"
-    ):
+    notes = journal_events(run, "container", "containers", "orphan-removed", "crash", "exit", "poweroff")
+    for time, host, data, event in notes:
         if event == "poweroff":
             for kubelet in live:
-                if run.meta.machines.get(kubelet, kubelet) == data["machine"]:
+                if machine_of(run, kubelet) == data["machine"]:
                     while live[kubelet]:
                         live[kubelet].popitem()[1].until = time
             continue
@@ -70,7 +69,7 @@ def container_runs(run: Run) -> list[ContainerRun]:
         if event in ("crash", "exit"):
             down[host] = time
             continue
-        node = run.meta.machines.get(host, host)
+        node = machine_of(run, host)
         if event == "orphan-removed":
             for id in [id for id in here if id.startswith(f"{data['pod']}/")]:
                 here.pop(id).until = time
@@ -97,7 +96,7 @@ def kubelet_ready_windows(run: Run) -> dict[str, list[tuple[float, float]]]:
     changes: list[tuple[float, str, str, bool]] = []
     for time, host, _, event in journal_events(run, "boot", "crash", "exit", "pause", "resume"):
         if host.startswith("kubelet-"):
-            changes.append((time, run.meta.machines.get(host, host), "up", event in ("boot", "resume")))
+            changes.append((time, machine_of(run, host), "up", event in ("boot", "resume")))
     for seen in observer_events(run, "Node"):
         ready = seen.type != "DELETED" and views.node_ready(seen.object)
         changes.append((seen.time, meta.name_of(seen.object), "ready", ready))
@@ -224,6 +223,10 @@ def check_orphans_stopped(run: Run, options: Options) -> Finding:
     return violations.finding("containers of deleted pods")
 
 
+def grace_period(pod: Object) -> float:
+    return float(pod["metadata"].get("deletionGracePeriodSeconds") or 0)
+
+
 def check_graceful_termination(run: Run, options: Options) -> Finding:
     """Kubernetes, "Termination of Pods": a pod is removed within its grace period."""
     violations, windows = ViolationCollector("deleted-pods-end"), connected_windows(run, options["reconnect"])
@@ -243,7 +246,7 @@ def check_graceful_termination(run: Run, options: Options) -> Finding:
         if not node or meta.finalizers_of(pod):
             continue
         violations.looked_at += 1
-        grace = float(pod["metadata"].get("deletionGracePeriodSeconds") or 0)
+        grace = grace_period(pod)
         if meta.uid_of(pod) in marked:
             violations.is_due(max(since, _all_connected(run, options["reconnect"])) + grace + options["within"], run)
         begun, to = _longest_overlap(windows.get(node, []), since, until)
@@ -334,9 +337,7 @@ def _restarts(run: Run) -> Iterator[tuple[ContainerRun, ContainerRun]]:
 
 def _new_images(run: Run) -> Iterator[tuple[float, str]]:
     """Yields when a pod got another image, as under `idle`. Kubernetes then begins a new back-off."""
-    objects = ObjectCache()
-    for event in observer_events(run, "Pod"):
-        before = objects.apply(event)
+    for event, before in ObjectCache().follow(run, "Pod"):
         if before and views.containers(before) != views.containers(event.object):
             yield event.time, meta.key_of(event.object)
     for fault in run.strikes:
@@ -351,7 +352,7 @@ def check_crash_backoff(run: Run, _: Options) -> Finding:
     longest = float(run.meta.timing.get("crash_backoff_max", 300.0))
     reset = float(run.meta.timing.get("crash_backoff_reset", 2 * longest))
     # A kubelet keeps the back-offs in its memory, and lists the containers when it starts.
-    starts = [(time, run.meta.machines.get(host, host)) for time, host, _, _ in journal_events(run, "containers")]
+    starts = [(time, machine_of(run, host)) for time, host, _, _ in journal_events(run, "containers")]
     forgiven: dict[tuple[str, str], int] = {}
     new_images = list(_new_images(run))
     for before, after in _restarts(run):
@@ -379,8 +380,7 @@ def check_status_restored(run: Run, options: Options) -> Finding:
     violations, objects = ViolationCollector("ready-again"), ObjectCache()
     windows = connected_windows(run, options.values.get("reconnect"))
     changed: dict[str, float] = {}
-    for event in observer_events(run, "Pod"):
-        objects.apply(event)
+    for event, _before in objects.follow(run, "Pod"):
         changed[meta.uid_of(event.object)] = event.time
     # The kubelet corrects a status only in its periodic pass.
     within = options["within"] + float(run.meta.timing.get("node_status_update", 0.0))

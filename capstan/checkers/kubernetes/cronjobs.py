@@ -3,13 +3,7 @@
 from collections.abc import Iterator, Mapping
 
 from capstan.checkers.checker import Check, Finding, Needs
-from capstan.checkers.object_checks import (
-    Object,
-    ObjectCache,
-    ViolationCollector,
-    describe_object,
-    observer_events,
-)
+from capstan.checkers.object_checks import Object, ObjectCache, ViolationCollector, describe_object
 from capstan.checkers.options import Options
 from capstan.history.run import Run
 from cluster.api import meta
@@ -21,8 +15,7 @@ def _check_runs(run: Run, _: Options) -> Finding:
     """Kubernetes, "CronJob": Job names and concurrency policy."""
     violations, objects = ViolationCollector("cronjob-runs-once"), ObjectCache()
     first: dict[tuple[str, str], Object] = {}
-    for event in observer_events(run, "CronJob", "Job"):
-        before = objects.apply(event)
+    for event, before in objects.follow(run, "CronJob", "Job"):
         owner, due = _scheduled_by(event.object)
         if event.kind != "Job" or before is not None or event.type == "DELETED" or not due:
             continue

@@ -60,9 +60,8 @@ def check_evictions(run: Run, options: Options) -> Finding:
         return of_other_rules(NAME)
     timers, periods = ManagerTimers(run, options["slack"]), taint_periods(run)
     losses, outages = _readiness(run)
-    if has_lab_lifecycle(
-        run
-    ):  # the lab judges evictions from silent nodes itself, and takes back no taint in an outage
+    if has_lab_lifecycle(run):
+        # The lab judges evictions from silent nodes itself, and takes back no taint in an outage.
         periods = {node: list(map(_without_unreachable, own)) for node, own in periods.items()}
         outages = []
     violations = ViolationCollector(NAME, looked_at=losses)

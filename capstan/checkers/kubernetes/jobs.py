@@ -8,14 +8,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from capstan.checkers.checker import Check, Finding, Needs, Violation
-from capstan.checkers.object_checks import (
-    Object,
-    RawWatchEvent,
-    ViolationCollector,
-    describe_object,
-    observer_events,
-)
+from capstan.checkers.checker import Check, Finding, Needs
+from capstan.checkers.object_checks import Object, RawWatchEvent, ViolationCollector, describe_object, observer_events
 from capstan.checkers.options import Option, Options
 from capstan.history.run import Run
 from cluster.api import meta, views
@@ -23,7 +17,6 @@ from cluster.config import timers
 
 TRACKING = "batch.kubernetes.io/job-tracking"
 INDEX = "batch.kubernetes.io/job-completion-index"
-RULE = "every ended pod of a Job is counted once"
 
 
 @dataclass(slots=True)
@@ -98,21 +91,18 @@ class JobHistories:
     jobs: dict[str, _JobHistory] = field(default_factory=dict)
     pods: dict[str, _TrackedPod] = field(default_factory=dict)
 
-    def apply(self, event: RawWatchEvent, time: float = 0.0) -> Iterator[Violation]:
-        obj = event["object"]
-        if event["type"] == "BOOKMARK":
+    def apply(self, event: RawWatchEvent, time: float = 0.0) -> Iterator[str]:
+        """Takes the next event, and yields a sentence for each violation that it shows."""
+        type, obj = event["type"], event["object"]
+        if type == "BOOKMARK":
             return
-        if obj.get("kind") == "Job":
-            yield from self._job(event["type"], obj)
-        elif obj.get("kind") == "Pod":
-            self._pod(event["type"], obj, time)
-
-    def _job(self, type: str, job: Object) -> Iterator[Violation]:
-        known = self.jobs.setdefault(meta.uid_of(job), _JobHistory(job))
-        for what in known.apply(job):
-            yield Violation(RULE, f"{describe_object(job)} {what}", (_version(job),))
-        if (type == "DELETED" or meta.deleting(job)) and not known.left_at:
-            known.left_at = meta.revision_of(job)
+        if obj.get("kind") == "Pod":
+            self._pod(type, obj, time)
+        elif obj.get("kind") == "Job":
+            known = self.jobs.setdefault(meta.uid_of(obj), _JobHistory(obj))
+            yield from (f"{describe_object(obj)} {what}" for what in known.apply(obj))
+            if (type == "DELETED" or meta.deleting(obj)) and not known.left_at:
+                known.left_at = meta.revision_of(obj)
 
     def _pod(self, type: str, pod: Object, time: float) -> None:
         owner, uid = meta.controller_of(pod), meta.uid_of(pod)
@@ -123,7 +113,7 @@ class JobHistories:
         elif uid in self.pods and not self.pods[uid].released_at:
             self.pods[uid].released_at = meta.revision_of(pod)
 
-    def uncounted(self, latest: float = float("inf")) -> Iterator[Violation]:
+    def uncounted(self, latest: float = float("inf")) -> Iterator[str]:
         """Pods that have ended, but count for nothing: they have lost the finalizer, or have waited since `latest`."""
         for uid, tracked in self.pods.items():
             job, pod = self.jobs.get(tracked.job), tracked.pod
@@ -136,26 +126,19 @@ class JobHistories:
                 phase = views.pod_phase(pod)
                 what = "lost its finalizer" if tracked.released_at else f"waits since {tracked.time:.1f} s"
                 sentence = f"{describe_object(pod)} ended as {phase} and {what}, but {describe_object(job.job)} "
-                yield Violation(RULE, f"{sentence}has not counted it", (_version(pod), _version(job.job)))
-
-
-def _version(obj: Object) -> tuple[str, str]:
-    return meta.key_of(obj), str(obj["metadata"].get("resourceVersion", ""))
+                yield f"{sentence}has not counted it"
 
 
 def _check_counting(run: Run, options: Options) -> Finding:
     """Kubernetes, "Job tracking with finalizers"."""
     violations, histories = ViolationCollector("job-pods-counted-once"), JobHistories()
-    found: list[Violation] = []
     for event in observer_events(run, "Job", "Pod"):
         raw: Mapping[str, Any] = {"type": event.type, "object": {**event.object, "kind": event.kind}}
-        found += histories.apply(raw, event.time)
+        violations.violations += histories.apply(raw, event.time)
     overdue = list(histories.uncounted(run.meta.seconds - options["within"]))
     if len(list(histories.uncounted())) > len(overdue):
         violations.is_due(max(tracked.time for tracked in histories.pods.values()) + options["within"], run)
-    found += overdue
-    for violation in found:
-        violations.add_violation(violation.sentence)
+    violations.violations += overdue
     violations.looked_at = sum(views.pod_terminal(tracked.pod) for tracked in histories.pods.values())
     return violations.finding("ended pods of Jobs")
 

@@ -10,13 +10,13 @@ from itertools import pairwise
 from operator import itemgetter
 
 from capstan.checkers.failover.lost_hosts import timing_of
-from capstan.checkers.fault_windows import Window, merge_windows
+from capstan.checkers.fault_windows import Window, in_any_window, merge_windows
 from capstan.checkers.kubernetes.leader_leases import LEASES
 from capstan.checkers.object_checks import journal_events, observer_events
 from capstan.checkers.reach import hosts_of
 from capstan.history.absences import ENDS
 from capstan.history.effects import HARMLESS, ON_LINKS, Effect
-from capstan.history.run import InjectedFault, Run
+from capstan.history.run import Run
 from cluster.api.meta import key_of
 from cluster.config.spec import Timing
 from cluster.config.timers import longest_backoff
@@ -34,13 +34,13 @@ class ManagerTimers:
         self._leaderships = _leaderships(run)
         effects = list(_on_control_plane(run))
         timing = timing_of(run)
-        windows = [(effect.since - slack, _overcome_at(effect, timing)) for _, effect in effects]
+        windows = [(effect.since - slack, _overcome_at(effect, timing)) for effect in effects]
         self._disturbed = [_ALWAYS] if run.meta.left_in_force else merge_windows(windows)
-        self._clock_rates = [(effect, effect.rate) for _, effect in effects if effect.kind == "clock moved"]
+        self._clock_rates = [(effect, effect.rate) for effect in effects if effect.kind == "clock moved"]
 
     def is_disturbed(self, time: float) -> bool:
         """Returns whether a fault may have kept the manager from reading or writing at this time."""
-        return any(since <= time < until for since, until in self._disturbed)
+        return in_any_window(time, self._disturbed)
 
     def known_by(self, written: float) -> float:
         """Returns the time from which the manager no longer acts as if a write had not happened."""
@@ -104,7 +104,7 @@ def _leaderships(run: Run) -> list[Window]:
     return found or [_ALWAYS]  # a user's own manager need not record its elections
 
 
-def _on_control_plane(run: Run) -> Iterator[tuple[InjectedFault, Effect]]:
+def _on_control_plane(run: Run) -> Iterator[Effect]:
     """Yields the effects that may have met a manager, an apiserver, the store, or a link between them."""
     machines = run.meta.machines
     masters = {machines[host] for part in (_MANAGER, "apiserver", "store") for host in hosts_of(run, part)}
@@ -115,7 +115,7 @@ def _on_control_plane(run: Run) -> Iterator[tuple[InjectedFault, Effect]]:
                 continue
             if effect.kind in ON_LINKS and _are_all_among(effect.receivers, elsewhere):
                 continue
-            yield fault, effect
+            yield effect
 
 
 def _are_all_among(names: Collection[str], elsewhere: Collection[str]) -> bool:

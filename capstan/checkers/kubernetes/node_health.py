@@ -3,7 +3,6 @@
 import math
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
 
 from capstan.checkers.checker import Check, Finding, Needs
 from capstan.checkers.failover.check import NODE_LEASE_NAMESPACE
@@ -11,18 +10,10 @@ from capstan.checkers.failover.lost_hosts import timing_of
 from capstan.checkers.kubernetes.manager_timers import ManagerTimers, has_lab_lifecycle
 from capstan.checkers.object_checks import Object, ObjectCache, ViolationCollector, observer_events
 from capstan.checkers.options import Option, Options
-from capstan.history.run import Run
+from capstan.history.run import ObjectEvent, Run
 from cluster.api import meta
 
 NAME = "nodes-get-their-grace"
-
-
-@dataclass(frozen=True, slots=True)
-class _Marking:
-    """The change of a node to Unknown."""
-
-    time: float
-    node: Object
 
 
 def check_node_grace(run: Run, options: Options) -> Finding:
@@ -31,18 +22,18 @@ def check_node_grace(run: Run, options: Options) -> Finding:
     heartbeats, markings = _heartbeats(run), list(_markings(run))
     violations = ViolationCollector(NAME, looked_at=len(heartbeats))
     for marking in markings:
-        name = meta.name_of(marking.node)
+        name = meta.name_of(marking.object)
         silence = _longest_silence(heartbeats.get(name, ()), marking.time, timers)
         if silence < grace - timers.slack:
             violations.add_violation(
                 f"{name} was marked Unknown at {marking.time:.3f} s, after at most {silence:.1f} s of silence under "
                 f"one leader; the grace period is {grace:g} s",
-                marking.node,
+                marking.object,
                 hosts=[name],
             )
     if not heartbeats:
         return violations.finding("nodes with heartbeats")
-    marked = {meta.name_of(marking.node) for marking in markings}
+    marked = {meta.name_of(marking.object) for marking in markings}
     return violations.finding(f"nodes with heartbeats, of which {len(marked) or 'none'} became Unknown")
 
 
@@ -76,15 +67,13 @@ def _heartbeat_stamp(kind: str, obj: Object) -> str | None:
     return meta.dict_or_empty(obj.get("spec")).get("renewTime")
 
 
-def _markings(run: Run) -> Iterator[_Marking]:
-    """Leaves out a node that has never had a status, whose time counts from its creation."""
-    nodes = ObjectCache()
-    for event in observer_events(run, "Node"):
-        before = nodes.apply(event)
+def _markings(run: Run) -> Iterator[ObjectEvent]:
+    """Yields the changes to Unknown, except of a node that never had a status, whose time counts from its creation."""
+    for event, before in ObjectCache().follow(run, "Node"):
         if before is None or _ready(before).get("status") not in ("True", "False"):
             continue
         if _ready(event.object).get("status") == "Unknown":
-            yield _Marking(event.time, event.object)
+            yield event
 
 
 def _ready(node: Object) -> Object:

@@ -9,21 +9,19 @@ from capstan.checkers.object_checks import (
     ViolationCollector,
     describe_object,
     journal_events,
-    observer_events,
 )
 from capstan.checkers.options import Option, Options
 from capstan.history.run import Run
 from cluster.api import meta
 from cluster.api.kinds import KINDS
-from cluster.api.views import pod_node
+from cluster.api.views import is_pod_active, pod_node
 from cluster.config import timers
 
 
 def check_created_once(run: Run, _: Options) -> Finding:
     """Kubernetes API conventions: a create fails if the name exists, and an object keeps its uid."""
     violations, objects = ViolationCollector("created-once"), ObjectCache()
-    for event in observer_events(run):
-        before = objects.apply(event)
+    for event, before in objects.follow(run):
         violations.looked_at += 1
         if before is not None and event.type == "MODIFIED" and meta.uid_of(before) != meta.uid_of(event.object):
             violations.add_violation(
@@ -38,8 +36,7 @@ def check_created_once(run: Run, _: Options) -> Finding:
 def check_finalizers(run: Run, _: Options) -> Finding:
     """Kubernetes, "Finalizers": an object with finalizers is only marked for deletion until the last one is removed."""
     violations, objects = ViolationCollector("finalizers-held"), ObjectCache()
-    for event in observer_events(run):
-        before = objects.apply(event)
+    for event, before in objects.follow(run):
         if event.type != "DELETED" or before is None:
             continue
         violations.looked_at += 1
@@ -58,8 +55,7 @@ def check_status_subresource(run: Run, _: Options) -> Finding:
     verbs = {str(data["revision"]): str(data.get("verb", "")) for _, _, data, _ in journal_events(run, "write")}
     known = ("update", "patch", "update-status", "patch-status", "update-scale")
     violations, objects = ViolationCollector("status-apart"), ObjectCache()
-    for event in observer_events(run):
-        before = objects.apply(event)
+    for event, before in objects.follow(run):
         kind = KINDS.get(event.kind)
         verb = verbs.get(str(event.object["metadata"].get("resourceVersion")), "")
         if before is None or event.type != "MODIFIED" or kind is None or not kind.status or verb not in known:
@@ -89,14 +85,12 @@ def _difference(before: Object, after: Object, part: str) -> str:
 def check_graceful_deletion(run: Run, _: Options) -> Finding:
     """Kubernetes, "Termination of Pods": the kubelet stops a pod that is marked for deletion, then it is removed."""
     violations, objects = ViolationCollector("deletion-announced"), ObjectCache()
-    for event in observer_events(run, "Pod", "Node"):
-        before = objects.apply(event)
+    for event, before in objects.follow(run, "Pod", "Node"):
         if event.kind != "Pod" or event.type != "DELETED" or before is None:
             continue
         violations.looked_at += 1
         node = pod_node(before)
-        over = (before.get("status") or {}).get("phase") in ("Succeeded", "Failed")
-        if node in objects.by_kind("Node") and not over and not meta.deleting(before):
+        if node in objects.by_kind("Node") and is_pod_active(before):
             violations.add_violation(
                 f"{describe_object(before)} was removed at {event.time:.3f} s while it ran on {node}, without a "
                 "deletionTimestamp by which its kubelet would have stopped it",
@@ -109,12 +103,11 @@ def check_graceful_deletion(run: Run, _: Options) -> Finding:
 def check_foreground_deletion(run: Run, _: Options) -> Finding:
     """Kubernetes, "Foreground cascading deletion": an owner waits for dependents with blockOwnerDeletion."""
     violations, objects = ViolationCollector("foreground-waits"), ObjectCache()
-    for event in observer_events(run):
-        before = objects.apply(event)
+    for event, before in objects.follow(run):
         if event.type != "DELETED" or before is None or "foregroundDeletion" not in meta.finalizers_of(before):
             continue
         violations.looked_at += 1
-        left = [obj for obj in _dependents(objects, meta.uid_of(before)) if _blocks(obj, meta.uid_of(before))]
+        left = [obj for obj in objects.everything() if _blocks(obj, meta.uid_of(before))]
         if left:
             violations.add_violation(
                 f"{describe_object(before)} was removed at {event.time:.3f} s while {len(left)} of its dependents "
@@ -125,11 +118,6 @@ def check_foreground_deletion(run: Run, _: Options) -> Finding:
     return violations.finding("owners deleted in the foreground")
 
 
-def _dependents(objects: ObjectCache, uid: str) -> list[Object]:
-    everything = (obj for by_key in objects.kinds.values() for obj in by_key.values())
-    return [obj for obj in everything if any(o.get("uid") == uid for o in meta.owners_of(obj))]
-
-
 def _blocks(obj: Object, uid: str) -> bool:
     return any(o.get("uid") == uid and o.get("blockOwnerDeletion") for o in meta.owners_of(obj))
 
@@ -137,12 +125,11 @@ def _blocks(obj: Object, uid: str) -> bool:
 def check_namespace_deletion(run: Run, _: Options) -> Finding:
     """Kubernetes, "Namespaces"."""
     violations, objects = ViolationCollector("namespaces-emptied"), ObjectCache()
-    for event in observer_events(run):
-        objects.apply(event)
+    for event, _before in objects.follow(run):
         if event.kind == "Namespace" and event.type == "DELETED":
             violations.looked_at += 1
             name = meta.name_of(event.object)
-            left = [o for by_key in objects.kinds.values() for o in by_key.values() if meta.namespace_of(o) == name]
+            left = [obj for obj in objects.everything() if meta.namespace_of(obj) == name]
             if left:
                 violations.add_violation(
                     f"namespace {name} was removed at {event.time:.3f} s with {len(left)} objects still in it, such as "
@@ -158,8 +145,7 @@ def check_controller_deletions(run: Run, options: Options) -> Finding:
     by = {str(d["revision"]): str((d.get("message") or ("",))[0]) for _, _, d, _ in journal_events(run, "write")}
     violations, objects = ViolationCollector("controllers-spare"), ObjectCache()
     gone: dict[str, float] = {}
-    for event in observer_events(run):
-        before = objects.apply(event)
+    for event, before in objects.follow(run):
         if event.type == "DELETED":
             gone[meta.uid_of(event.object)] = event.time
         if before is None or event.kind not in options["kinds"]:
@@ -185,8 +171,7 @@ def check_controller_deletions(run: Run, options: Options) -> Finding:
 def _is_owner_gone(uid: str, objects: ObjectCache, gone: Mapping[str, float]) -> bool:
     if uid in gone:
         return True
-    everything = (obj for by_key in objects.kinds.values() for obj in by_key.values())
-    found = next((obj for obj in everything if meta.uid_of(obj) == uid), None)
+    found = next((obj for obj in objects.everything() if meta.uid_of(obj) == uid), None)
     return found is None or meta.deleting(found)
 
 
@@ -195,29 +180,25 @@ def check_garbage_collected(run: Run, options: Options) -> Finding:
     violations, objects = ViolationCollector("garbage-collected"), ObjectCache()
     gone: dict[str, float] = {}
     seen: dict[str, float] = {}
-    for event in observer_events(run):
-        objects.apply(event)
+    for event, _before in objects.follow(run):
         seen.setdefault(meta.uid_of(event.object), event.time)
         if event.type == "DELETED":
             gone[meta.uid_of(event.object)] = event.time
-    alive = {meta.uid_of(obj) for by_key in objects.kinds.values() for obj in by_key.values()}
-    for by_key in objects.kinds.values():
-        for obj in by_key.values():
-            owners = meta.owners_of(obj)
-            if not owners:
-                continue
-            violations.looked_at += 1
-            left = max(gone.get(o["uid"], 0.0) for o in owners)
-            orphaned = max(left, seen[meta.uid_of(obj)])
-            if any(o["uid"] in alive for o in owners) or not violations.is_due(orphaned + options["within"], run):
-                continue
-            names = ", ".join(f"{o['kind']} {o['name']} (uid {o['uid']})" for o in owners)
-            violations.add_violation(
-                f"{describe_object(obj)} still exists at {run.meta.seconds:.3f} s, though its owner {names} has been "
-                f"gone since {left:.3f} s",
-                obj,
-            )
-    violations.looked_at += sum(1 for uid in gone if uid in seen)
+    alive = set(map(meta.uid_of, objects.everything()))
+    for obj in filter(meta.owners_of, objects.everything()):
+        owners = meta.owners_of(obj)
+        violations.looked_at += 1
+        left = max(gone.get(o["uid"], 0.0) for o in owners)
+        orphaned = max(left, seen[meta.uid_of(obj)])
+        if any(o["uid"] in alive for o in owners) or not violations.is_due(orphaned + options["within"], run):
+            continue
+        names = ", ".join(f"{o['kind']} {o['name']} (uid {o['uid']})" for o in owners)
+        violations.add_violation(
+            f"{describe_object(obj)} still exists at {run.meta.seconds:.3f} s, though its owner {names} has been "
+            f"gone since {left:.3f} s",
+            obj,
+        )
+    violations.looked_at += len(gone)
     return violations.finding("objects with owners and deletions")
 
 

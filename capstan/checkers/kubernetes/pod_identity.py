@@ -6,11 +6,13 @@ comes from the kubelets' journals, not from the API.
 
 import math
 from collections.abc import Iterator, Mapping
-from typing import Any
+from dataclasses import replace
 
-from capstan.checkers.checker import Check, Finding, Needs, nothing_to_check
+from capstan.checkers.checker import Check, Finding, Needs, nothing_to_check, summarize_proof
 from capstan.checkers.fault_windows import explain_faults, fault_end, faults_affecting
-from capstan.checkers.kubernetes.containers import ContainerRun, container_runs
+from capstan.checkers.grouping import grouped
+from capstan.checkers.kubernetes.containers import ContainerRun, container_runs, grace_period
+from capstan.checkers.numbers import end_time
 from capstan.checkers.object_checks import ObjectCache, describe_object, observer_events
 from capstan.checkers.options import Option, Options
 from capstan.history.run import ObjectEvent, Run
@@ -22,9 +24,7 @@ from cluster.config import timers
 
 def _check_one_running_pod(run: Run, _: Options) -> Finding:
     name = "one-running-pod-per-identity"
-    history: dict[str, list[ObjectEvent]] = {}
-    for event in observer_events(run, "Pod"):
-        history.setdefault(meta.uid_of(event.object), []).append(event)
+    history = grouped(observer_events(run, "Pod"), lambda event: meta.uid_of(event.object))
     runs: dict[str, list[ContainerRun]] = {}
     found = [container for container in container_runs(run) if container.uid in history]
     if not found:
@@ -47,18 +47,14 @@ def _check_one_running_pod(run: Run, _: Options) -> Finding:
                 ["Pod", key, str(history[s.uid][-1].object["metadata"]["resourceVersion"])] for s in (other, container)
             ]
         before.append(container)
-    if not sentences:
-        return Finding(name, "ok", f"holds for {len(found)} containers", len(found))
-    return Finding(
-        name, "violated", sentences[0], len(found), sentences, {"objects": objects}, hosts=hosts, explained=explained
-    )
+    finding = summarize_proof(name, sentences, len(found), "containers", {"objects": objects}, hosts)
+    return replace(finding, explained=explained)
 
 
 def _explain_overlap(
     run: Run, key: str, old: ContainerRun, new: ContainerRun, history: Mapping[str, list[ObjectEvent]]
 ) -> Iterator[str]:
-    end = "the end" if old.until == math.inf else f"{old.until:.3f} s"
-    yield f"pod {key} ran on {old.node} until {end} and on {new.node} from {new.since:.3f} s"
+    yield f"pod {key} ran on {old.node} until {end_time(old.until)} and on {new.node} from {new.since:.3f} s"
     deleted = _deletion_time(history[old.uid], new.since)
     if deleted is not None:
         yield f"the pod on {old.node} was deleted at {deleted:.3f} s"
@@ -102,7 +98,7 @@ def _check_terminating_pods(run: Run, options: Options) -> Finding:
     """A pod that is still Terminating after its grace period must have a known reason: a finalizer, or a node that is
     cut off, stopped or deleted. Pods that were removed late are listed with their reason, but are no violation."""
     name = "terminating-explained"
-    objects, looked_at = ObjectCache(), 0
+    objects = ObjectCache()
     marked: dict[str, float] = {}
     late: list[str] = []
     for event in observer_events(run, "Pod", "Node"):
@@ -112,8 +108,7 @@ def _check_terminating_pods(run: Run, options: Options) -> Finding:
         objects.apply(event)
         if event.kind == "Pod" and meta.deleting(event.object) and uid not in marked:
             marked[uid] = event.time
-            looked_at += 1
-    if not looked_at:
+    if not (looked_at := len(marked)):
         return nothing_to_check(name, "deleted pods")
     stuck: list[str] = []
     open_until: list[float] = []
@@ -121,7 +116,7 @@ def _check_terminating_pods(run: Run, options: Options) -> Finding:
     evidence: list[list[str]] = []
     for pod in objects.by_kind("Pod").values():
         uid = meta.uid_of(pod)
-        grace = _grace(pod)
+        grace = grace_period(pod)
         since = marked.get(uid, math.inf)
         if run.meta.seconds - since <= grace + options["within"]:
             if uid in marked:
@@ -148,17 +143,13 @@ def _check_terminating_pods(run: Run, options: Options) -> Finding:
 
 def _explain_late_removal(run: Run, objects: ObjectCache, event: ObjectEvent, since: float, within: float) -> list[str]:
     """How long the removal of this pod took, and why if that is known; [] if it was in time."""
-    pod, grace = event.object, _grace(event.object)
+    pod, grace = event.object, grace_period(event.object)
     if event.time - since <= grace + within:
         return []
     reasons = _termination_blockers(run, objects, pod, since, event.time)
     why = f": {reasons[0]}" if reasons else ""
     span = f"from {since:.1f} s to {event.time:.1f} s (grace period {grace:g} s)"
     return [f"{describe_object(pod)} was Terminating {span}{why}"]
-
-
-def _grace(pod: Mapping[str, Any]) -> float:
-    return float(pod["metadata"].get("deletionGracePeriodSeconds") or 0)
 
 
 def _termination_blockers(
@@ -170,10 +161,8 @@ def _termination_blockers(
     found = [f"it waits for its finalizers {', '.join(finalizers)}"] if finalizers else []
     if node and node not in objects.by_kind("Node"):
         found.append(f"its node {node} was deleted, {unconfirmed}")
-    for name in dict.fromkeys((node, *_kubelets(run, node))):
-        found += [
-            f"{sentence}, {unconfirmed}" for sentence in (explain_faults(run, name, since, until) if name else ())
-        ]
+    for name in filter(None, dict.fromkeys((node, *_kubelets(run, node)))):
+        found += [f"{sentence}, {unconfirmed}" for sentence in explain_faults(run, name, since, until)]
     seen = objects.by_kind("Node").get(node)
     ready = None if seen is None else meta.condition(seen, "Ready")
     if ready is not None and ready.get("status") != "True":

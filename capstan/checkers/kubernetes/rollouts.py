@@ -9,11 +9,11 @@ from dataclasses import dataclass, field
 
 from capstan.checkers.checker import Check, Finding, Needs
 from capstan.checkers.object_checks import (
+    SLACK,
     Object,
     ObjectCache,
     ViolationCollector,
     describe_object,
-    observer_events,
 )
 from capstan.checkers.options import Option, Options
 from capstan.history.run import ObjectEvent, Run
@@ -45,8 +45,7 @@ def check_replicas_not_exceeded(run: Run, options: Options) -> Finding:
     """Kubernetes' ReplicaSet controller: its expectations keep it from creating pods twice."""
     violations, objects = ViolationCollector("replicas-not-exceeded"), ObjectCache()
     replicas: dict[str, SlidingWindow] = {}
-    for event in observer_events(run, "ReplicaSet", "ReplicationController", "Pod"):
-        objects.apply(event)
+    for event, _before in objects.follow(run, "ReplicaSet", "ReplicationController", "Pod"):
         if event.kind != "Pod":
             if event.type != "DELETED":
                 recent = replicas.setdefault(meta.uid_of(event.object), SlidingWindow(options["slack"]))
@@ -72,8 +71,7 @@ def check_replicas_reached(run: Run, options: Options) -> Finding:
     says so in its condition ReplicaFailure; a StatefulSet waits for a pod that is not ready or has not ended."""
     violations, objects = ViolationCollector("replicas-reached"), ObjectCache()
     changed: dict[str, float] = {}
-    for event in observer_events(run, *_SETS, "Pod"):
-        before = objects.apply(event)
+    for event, before in objects.follow(run, *_SETS, "Pod"):
         if event.kind == "Pod" and before is not None and _is_written_off(before):
             continue
         if before is None or event.type == "DELETED" or _wishes(before) != _wishes(event.object):
@@ -119,8 +117,8 @@ def _replicas(obj: Object) -> int:
     return 1 if replicas is None else int(replicas)
 
 
-def _controlled(objects: ObjectCache, uid: str) -> list[Object]:
-    return [pod for pod in objects.by_kind("Pod").values() if (meta.controller_of(pod) or {}).get("uid") == uid]
+def _controlled(objects: ObjectCache, uid: str, kind: str = "Pod") -> list[Object]:
+    return [obj for obj in objects.by_kind(kind).values() if (meta.controller_of(obj) or {}).get("uid") == uid]
 
 
 def check_rollout_available(run: Run, options: Options) -> Finding:
@@ -131,8 +129,7 @@ def check_rollout_available(run: Run, options: Options) -> Finding:
     violations, objects = ViolationCollector("rollout-available"), ObjectCache()
     wanted: dict[str, SlidingWindow] = {}
     checking: dict[str, bool] = {}
-    for event in observer_events(run, "Deployment", "ReplicaSet", "Pod"):
-        before = objects.apply(event)
+    for event, before in objects.follow(run, "Deployment", "ReplicaSet", "Pod"):
         for uid, deployment in _deployments(objects).items():
             replicas = _replicas(deployment)
             recent = wanted.setdefault(uid, SlidingWindow(options["slack"]))
@@ -140,10 +137,12 @@ def check_rollout_available(run: Run, options: Options) -> Finding:
             if event.kind == "Deployment" and before is not None and uid == meta.uid_of(before):
                 smaller = replicas < _replicas(before) and not _is_rolling_out(objects, uid)
                 checking[uid] = checking.get(uid, False) and (smaller or replicas == _replicas(before))
-            available = _available(objects, uid)
+            pods = _pods(objects, uid)
+            available = sum(map(_is_available, pods))
             if not checking.get(uid):
-                most = replicas + _max_surge(deployment, replicas)
-                checking[uid] = available >= replicas and _active(objects, uid) <= most
+                checking[uid] = available >= replicas and sum(map(views.is_pod_active, pods)) <= _most_replicas(
+                    deployment
+                )
                 continue
             violations.looked_at += event.kind == "Pod"
             if event.kind == "Pod" and before is not None and _is_lost(objects, uid, before, event):
@@ -165,7 +164,7 @@ def check_rollout_available(run: Run, options: Options) -> Finding:
 def _is_lost(objects: ObjectCache, uid: str, before: Object, event: ObjectEvent) -> bool:
     """Whether a pod of the Deployment has ceased to be available, although its ReplicaSet had none too many."""
     owner = (meta.controller_of(before) or {}).get("uid")
-    replica_set = next((rs for rs in _replica_sets(objects, uid) if meta.uid_of(rs) == owner), None)
+    replica_set = next((rs for rs in _controlled(objects, uid, "ReplicaSet") if meta.uid_of(rs) == owner), None)
     is_gone = event.type == "DELETED" or bool(meta.deleting(event.object))
     if replica_set is None or not _is_available(before) or (_is_available(event.object) and not is_gone):
         return False
@@ -180,63 +179,46 @@ def _deployments(objects: ObjectCache) -> dict[str, Object]:
     return {meta.uid_of(d): d for d in rolling if not meta.deleting(d)}
 
 
-def _replica_sets(objects: ObjectCache, uid: str) -> list[Object]:
-    return [rs for rs in objects.by_kind("ReplicaSet").values() if (meta.controller_of(rs) or {}).get("uid") == uid]
-
-
 def _is_rolling_out(objects: ObjectCache, uid: str) -> bool:
     """Whether more than one ReplicaSet of the Deployment has replicas."""
-    return sum(_replicas(rs) > 0 for rs in _replica_sets(objects, uid)) > 1
+    return sum(_replicas(rs) > 0 for rs in _controlled(objects, uid, "ReplicaSet")) > 1
 
 
 def _pods(objects: ObjectCache, uid: str) -> list[Object]:
-    return [pod for rs in _replica_sets(objects, uid) for pod in _controlled(objects, meta.uid_of(rs))]
-
-
-def _active(objects: ObjectCache, uid: str) -> int:
-    return sum(views.is_pod_active(pod) for pod in _pods(objects, uid))
-
-
-def _available(objects: ObjectCache, uid: str) -> int:
-    return sum(map(_is_available, _pods(objects, uid)))
+    return [pod for rs in _controlled(objects, uid, "ReplicaSet") for pod in _controlled(objects, meta.uid_of(rs))]
 
 
 def _is_available(pod: Object) -> bool:
     return views.is_pod_active(pod) and views.pod_ready(pod)
 
 
+def _rolling_limit(deployment: Object, name: str, replicas: int) -> int:
+    """Returns maxSurge or maxUnavailable in pods. Of a percentage, only the former is rounded up."""
+    value = ((deployment["spec"].get("strategy") or {}).get("rollingUpdate") or {}).get(name)
+    return views.int_or_percent("25%" if value is None else value, replicas, name == "maxSurge")
+
+
 def _max_unavailable(deployment: Object, replicas: int) -> int:
-    value = _rolling_update_spec(deployment).get("maxUnavailable")
-    missing = views.int_or_percent("25%" if value is None else value, replicas, False)
-    return missing or int(_max_surge(deployment, replicas) == 0)
-
-
-def _max_surge(deployment: Object, replicas: int) -> int:
-    value = _rolling_update_spec(deployment).get("maxSurge")
-    return views.int_or_percent("25%" if value is None else value, replicas, True)
+    missing = _rolling_limit(deployment, "maxUnavailable", replicas)
+    return missing or int(_rolling_limit(deployment, "maxSurge", replicas) == 0)
 
 
 def _most_replicas(deployment: Object) -> int:
     """Replicas and maxSurge; a Recreate deployment has no surge."""
     replicas = _replicas(deployment)
     recreate = (deployment["spec"].get("strategy") or {}).get("type") == "Recreate"
-    return replicas if recreate else replicas + _max_surge(deployment, replicas)
-
-
-def _rolling_update_spec(deployment: Object) -> Object:
-    return (deployment["spec"].get("strategy") or {}).get("rollingUpdate") or {}
+    return replicas if recreate else replicas + _rolling_limit(deployment, "maxSurge", replicas)
 
 
 def check_rollout_surge(run: Run, options: Options) -> Finding:
     """Kubernetes, "Rolling Update Deployment"."""
     violations, objects = ViolationCollector("rollout-surge"), ObjectCache()
     allowed: dict[str, list[tuple[float, int]]] = {}
-    for event in observer_events(run, "Deployment", "ReplicaSet"):
-        objects.apply(event)
+    for event, _before in objects.follow(run, "Deployment", "ReplicaSet"):
         for deployment in objects.by_kind("Deployment").values():
             uid = meta.uid_of(deployment)
             allowed.setdefault(uid, []).append((event.time, _most_replicas(deployment)))
-            owned = _replica_sets(objects, uid)
+            owned = _controlled(objects, uid, "ReplicaSet")
             if event.kind != "ReplicaSet" or not any(meta.uid_of(rs) == meta.uid_of(event.object) for rs in owned):
                 continue
             violations.looked_at += 1
@@ -252,7 +234,6 @@ def check_rollout_surge(run: Run, options: Options) -> Finding:
     return violations.finding("changes of ReplicaSets of Deployments")
 
 
-SLACK = {"slack": Option("duration", "how stale the controller's cache may be", 1.0)}
 EVENTS = ("events",)
 CHECKS: Mapping[str, Check] = {
     "replicas-not-exceeded": Check(

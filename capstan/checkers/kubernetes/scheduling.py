@@ -4,10 +4,10 @@ A scheduler works on a cache; the option `slack` is how stale that may be. Sourc
 framework. A binding is not held to a filter that the pod's profile disables.
 """
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 
-from capstan.checkers.checker import Check, Finding, Needs, Violation, nothing_to_check, summarize_located
+from capstan.checkers.checker import Check, CheckFunction, Finding, Needs, Violation, summarize_located
 from capstan.checkers.object_checks import (
     Object,
     ObjectCache,
@@ -28,17 +28,22 @@ from cluster.config import timers
 
 @dataclass(slots=True)
 class SchedulerView:
-    """Nodes and pods, and since when each node has each of its taints."""
+    """Nodes and pods, and since when each node has had each of its taints, or has not been Ready."""
 
     objects: ObjectCache = field(default_factory=ObjectCache)
     taints_since: dict[str, dict[tuple[str, str, str], float]] = field(default_factory=dict)
     deleted_at: dict[str, float] = field(default_factory=dict)
+    unready_since: dict[str, float] = field(default_factory=dict)
 
     def apply(self, event: ObjectEvent) -> Object | None:
         """The object before this event; None if it is new."""
         before = self.objects.apply(event)
         if event.kind == "Node":
             name = meta.name_of(event.object)
+            if event.type == "DELETED" or views.node_ready(event.object):
+                self.unready_since.pop(name, None)
+            else:
+                self.unready_since.setdefault(name, event.time)
             if event.type == "DELETED":
                 self.taints_since.pop(name, None)
                 self.deleted_at[name] = event.time
@@ -60,133 +65,101 @@ class SchedulerView:
         return [pod for pod in pods if views.pod_node(pod) == node and not views.pod_terminal(pod)]
 
 
-def newly_bound(before: Object | None, event: ObjectEvent) -> bool:
-    """Whether this event shows a pod's binding. A pod created with its nodeName was not scheduled."""
-    if event.kind != "Pod" or event.type == "DELETED" or before is None:
-        return False
-    same = meta.uid_of(before) == meta.uid_of(event.object)
-    return same and not views.pod_node(before) and bool(views.pod_node(event.object))
+def _bindings(run: Run, nodes: SchedulerView, plugin: str = "") -> Iterator[tuple[float, Object, str]]:
+    """Yields the time, the pod and the node of each binding, with `nodes` as they were just after it.
+
+    It passes over pods that were created with their nodeName, and those whose profile disables the filter `plugin`."""
+    profiles = profiles_of(run.meta.scheduler_config) if plugin else {}
+    exempt = {name for name, profile in profiles.items() if not profile.filters_by(plugin)}
+    for event in observer_events(run, "Node", "Pod"):
+        before, pod = nodes.apply(event), event.object
+        if event.kind != "Pod" or event.type == "DELETED" or before is None or scheduler_name(pod) in exempt:
+            continue
+        if meta.uid_of(before) == meta.uid_of(pod) and not views.pod_node(before) and views.pod_node(pod):
+            yield event.time, pod, views.pod_node(pod)
 
 
-def _bound_through(run: Run, plugin: str) -> Callable[[Object | None, ObjectEvent], bool]:
-    """Returns a test like `newly_bound` that passes over the pods whose profile disables this filter."""
-    exempt = {name for name, each in profiles_of(run.meta.scheduler_config).items() if not each.filters_by(plugin)}
-    return lambda before, event: newly_bound(before, event) and scheduler_name(event.object) not in exempt
+def _report(violations: ViolationCollector, time: float, pod: Object, flaw: str, *shown: Object) -> None:
+    node = views.pod_node(pod)
+    sentence = f"{describe_object(pod)} was bound to {node} at {time:.3f} s, {flaw}"
+    violations.add_violation(sentence, pod, *shown, hosts=[node])
 
 
 def check_taints(run: Run, options: Options) -> Finding:
     """Kubernetes, "Taints and Tolerations": NoSchedule and NoExecute."""
     violations, nodes = ViolationCollector("taints-respected"), SchedulerView()
-    is_binding = _bound_through(run, "TaintToleration")
-    for event in observer_events(run, "Node", "Pod"):
-        before = nodes.apply(event)
-        if not is_binding(before, event):
-            continue
+    for time, pod, node in _bindings(run, nodes, "TaintToleration"):
         violations.looked_at += 1
-        node = views.pod_node(event.object)
-        held = nodes.old_taints(node, event.time - options["slack"])
-        taint = views.untolerated_taint(held, views.tolerations(event.object))
+        taint = views.untolerated_taint(nodes.old_taints(node, time - options["slack"]), views.tolerations(pod))
         if taint is not None:
             since = nodes.taints_since[node][taint["key"], str(taint.get("value") or ""), taint["effect"]]
-            violations.add_violation(
-                f"{describe_object(event.object)} was bound to {node} at {event.time:.3f} s, but does not tolerate the "
-                f"node's taint {taint['key']}:{taint['effect']}, set at {since:.3f} s",
-                event.object,
-                hosts=[node],
-            )
+            flaw = f"but does not tolerate the node's taint {taint['key']}:{taint['effect']}, set at {since:.3f} s"
+            _report(violations, time, pod, flaw)
     return violations.finding("bindings")
 
 
 def check_node_affinity(run: Run, options: Options) -> Finding:
     """Kubernetes, "Assigning Pods to Nodes": nodeSelector and required node affinity."""
     violations, nodes = ViolationCollector("placed-as-asked"), SchedulerView()
-    is_binding = _bound_through(run, "NodeAffinity")
-    for event in observer_events(run, "Node", "Pod"):
-        before = nodes.apply(event)
-        node = nodes.objects.by_kind("Node").get(views.pod_node(event.object)) if is_binding(before, event) else None
+    for time, pod, name in _bindings(run, nodes, "NodeAffinity"):
+        node = nodes.objects.by_kind("Node").get(name)
         if node is None:
             continue
         violations.looked_at += 1
-        if not views.node_matches(event.object, node):
-            selector = event.object["spec"].get("nodeSelector")
+        if not views.node_matches(pod, node):
+            selector = pod["spec"].get("nodeSelector")
             required = f"nodeSelector {selector}" if selector else "required node affinity"
-            violations.add_violation(
-                f"{describe_object(event.object)} was bound to {meta.name_of(node)} at {event.time:.3f} s, whose "
-                f"labels {meta.labels_of(node)} do not match the pod's {required}",
-                event.object,
-                node,
-                hosts=[meta.name_of(node)],
-            )
+            flaw = f"whose labels {meta.labels_of(node)} do not match the pod's {required}"
+            _report(violations, time, pod, flaw, node)
     return violations.finding("bindings")
 
 
 def check_node_exists(run: Run, options: Options) -> Finding:
     """Kubernetes' scheduler cache: deleted nodes leave it."""
     violations, nodes = ViolationCollector("bound-to-what-is"), SchedulerView()
-    for event in observer_events(run, "Node", "Pod"):
-        before = nodes.apply(event)
-        if not newly_bound(before, event):
-            continue
+    for time, pod, node in _bindings(run, nodes):
         violations.looked_at += 1
-        node = views.pod_node(event.object)
         gone = nodes.deleted_at.get(node)
-        if node not in nodes.objects.by_kind("Node") and (gone is None or gone < event.time - options["slack"]):
+        if node not in nodes.objects.by_kind("Node") and (gone is None or gone < time - options["slack"]):
             why = "did not exist" if gone is None else f"was deleted at {gone:.3f} s"
-            violations.add_violation(
-                f"{describe_object(event.object)} was bound to {node} at {event.time:.3f} s, but that node {why}",
-                event.object,
-                hosts=[node],
-            )
+            _report(violations, time, pod, f"but that node {why}")
     return violations.finding("bindings")
+
+
+def shared_port(pod: Object, other: Object) -> int | None:
+    """Returns the first of a pod's host ports that clashes with one of the other pod."""
+    clashes = (a for a in views.host_ports(pod) for b in views.host_ports(other) if views.host_ports_clash(a, b))
+    return next((port for _, _, port in clashes), None)
 
 
 def check_host_ports(run: Run, _: Options) -> Finding:
     """Kubernetes, filter NodePorts."""
     violations, nodes = ViolationCollector("ports-distinct"), SchedulerView()
-    is_binding = _bound_through(run, "NodePorts")
-    for event in observer_events(run, "Node", "Pod"):
-        before = nodes.apply(event)
-        if not is_binding(before, event):
+    for time, pod, node in _bindings(run, nodes, "NodePorts"):
+        if not views.host_ports(pod):
             continue
-        pod, mine = event.object, views.host_ports(event.object)
-        violations.looked_at += bool(mine)
-        for other in nodes.pods_on_node(views.pod_node(pod)) if mine else ():
-            clash = next((a for a in mine for b in views.host_ports(other) if views.host_ports_clash(a, b)), None)
-            if clash is not None and meta.uid_of(other) != meta.uid_of(pod):
-                violations.add_violation(
-                    f"{describe_object(pod)} was bound to {views.pod_node(pod)} at {event.time:.3f} s, where host port "
-                    f"{clash[2]} is in use by {describe_object(other)}",
-                    pod,
-                    other,
-                    hosts=[views.pod_node(pod)],
-                )
+        violations.looked_at += 1
+        for other in nodes.pods_on_node(node):
+            if (port := shared_port(pod, other)) is not None and meta.uid_of(other) != meta.uid_of(pod):
+                _report(violations, time, pod, f"where host port {port} is in use by {describe_object(other)}", other)
     return violations.finding("bindings of pods with host ports")
 
 
 def check_resources_fit(run: Run, _: Options) -> Finding:
     """Kubernetes, filter NodeResourcesFit: the requests of a node's pods are within its allocatable resources."""
     violations, nodes = ViolationCollector("no-overcommit"), SchedulerView()
-    is_binding = _bound_through(run, "NodeResourcesFit")
-    for event in observer_events(run, "Node", "Pod"):
-        before = nodes.apply(event)
-        name = views.pod_node(event.object) if is_binding(before, event) else ""
+    for time, pod, name in _bindings(run, nodes, "NodeResourcesFit"):
         node = nodes.objects.by_kind("Node").get(name)
         if node is None:
             continue
         violations.looked_at += 1
         here, allocatable = nodes.pods_on_node(name), views.node_allocatable(node)
-        for resource in views.pod_requests(event.object):
-            requested = sum(views.pod_requests(pod).get(resource, 0) for pod in here)
-            if requested > allocatable.get(resource, 0):
+        for resource in views.pod_requests(pod):
+            requested = sum(views.pod_requests(other).get(resource, 0) for other in here)
+            if requested > (most := allocatable.get(resource, 0)):
                 unit = "m" if resource == "cpu" else ""
-                violations.add_violation(
-                    f"{describe_object(event.object)} was bound to {name} at {event.time:.3f} s, whose {len(here)} "
-                    f"pods then request {requested}{unit} of {resource}, of which "
-                    f"{allocatable.get(resource, 0)}{unit} are allocatable",
-                    event.object,
-                    node,
-                    hosts=[name],
-                )
+                amounts = f"{requested}{unit} of {resource}, of which {most}{unit} are allocatable"
+                _report(violations, time, pod, f"whose {len(here)} pods then request {amounts}", node)
     return violations.finding("bindings")
 
 
@@ -199,30 +172,11 @@ _NOT_READY = (
 def check_node_ready(run: Run, options: Options) -> Finding:
     """Kubernetes, "Taint Nodes by Condition"."""
     violations, nodes = ViolationCollector("nothing-new-on-not-ready-nodes"), SchedulerView()
-    is_binding = _bound_through(run, "TaintToleration")
-    since: dict[str, float] = {}
-    for event in observer_events(run, "Node", "Pod"):
-        before = nodes.apply(event)
-        if event.kind == "Node":
-            name = meta.name_of(event.object)
-            if event.type == "DELETED" or views.node_ready(event.object):
-                since.pop(name, None)
-            else:
-                since.setdefault(name, event.time)
-            continue
-        if not is_binding(before, event):
-            continue
+    for time, pod, node in _bindings(run, nodes, "TaintToleration"):
         violations.looked_at += 1
-        node, tolerated = views.pod_node(event.object), views.tolerations(event.object)
-        if since.get(node, event.time) < event.time - options["slack"] and views.untolerated_taint(
-            _NOT_READY, tolerated
-        ):
-            violations.add_violation(
-                f"{describe_object(event.object)} was bound to {node} at {event.time:.3f} s, but that node has not "
-                f"been Ready since {since[node]:.3f} s",
-                event.object,
-                hosts=[node],
-            )
+        since = nodes.unready_since.get(node, time)
+        if since < time - options["slack"] and views.untolerated_taint(_NOT_READY, views.tolerations(pod)):
+            _report(violations, time, pod, f"but that node has not been Ready since {since:.3f} s")
     return violations.finding("bindings")
 
 
@@ -339,8 +293,7 @@ def _fits(pod: Object, node: Object, nodes: SchedulerView, profile: Profile) -> 
     if on("TaintToleration") and views.untolerated_taint(views.taints(node), views.tolerations(pod)) is not None:
         return False
     here = nodes.pods_on_node(meta.name_of(node))
-    ports = views.host_ports(pod) if on("NodePorts") else ()
-    if any(views.host_ports_clash(a, b) for other in here for a in ports for b in views.host_ports(other)):
+    if on("NodePorts") and any(shared_port(pod, other) is not None for other in here):
         return False
     if not on("NodeResourcesFit"):
         return True
@@ -374,8 +327,6 @@ def find_rebound_pods(events: Iterable[RawWatchEvent]) -> list[Violation]:
 
 def check_bound_once(run: Run, _: Options) -> Finding:
     events = [{"type": event.type, "object": event.object} for event in observer_events(run, "Pod")]
-    if not events:
-        return nothing_to_check("bound-once", "events of pods")
     violations = find_rebound_pods(events)
     evidence = {"objects": [["Pod", *pair] for v in violations for pair in v.evidence]}
     return summarize_located(
@@ -383,45 +334,32 @@ def check_bound_once(run: Run, _: Options) -> Finding:
     )
 
 
-SLACK = {"slack": Option("duration", "how stale the scheduler's cache may be", 2.0)}
+def _of_bindings(doc: str, judge: CheckFunction, **options: Option) -> Check:
+    return Check(doc, judge, EVENTS, options, needs=Needs(kinds=("Pod", "Node")))
+
+
+_SLACK = Option("duration", "how stale the scheduler's cache may be", 2.0)
 EVENTS = ("events",)
 CHECKS: Mapping[str, Check] = {
     "bound-once": Check(
         "A pod is bound to a node at most once.", check_bound_once, EVENTS, needs=Needs(kinds=("Pod",))
     ),
-    "taints-respected": Check(
-        "Pods are bound only to nodes whose taints they tolerate.",
-        check_taints,
-        EVENTS,
-        SLACK,
-        needs=Needs(kinds=("Pod", "Node")),
+    "taints-respected": _of_bindings(
+        "Pods are bound only to nodes whose taints they tolerate.", check_taints, slack=_SLACK
     ),
-    "placed-as-asked": Check(
+    "placed-as-asked": _of_bindings(
         "Pods are bound only to nodes that match their nodeSelector and required node affinity.",
         check_node_affinity,
-        EVENTS,
-        SLACK,
-        needs=Needs(kinds=("Pod", "Node")),
+        slack=_SLACK,
     ),
-    "bound-to-what-is": Check(
-        "Pods are bound only to nodes that exist.", check_node_exists, EVENTS, SLACK, needs=Needs(kinds=("Pod", "Node"))
+    "bound-to-what-is": _of_bindings("Pods are bound only to nodes that exist.", check_node_exists, slack=_SLACK),
+    "no-overcommit": _of_bindings(
+        "The pods bound to a node request no more than its allocatable resources.", check_resources_fit
     ),
-    "no-overcommit": Check(
-        "The pods bound to a node request no more than its allocatable resources.",
-        check_resources_fit,
-        EVENTS,
-        needs=Needs(kinds=("Pod", "Node")),
+    "nothing-new-on-not-ready-nodes": _of_bindings(
+        "No pod is bound to a node that is not Ready, unless it tolerates that.", check_node_ready, slack=_SLACK
     ),
-    "nothing-new-on-not-ready-nodes": Check(
-        "No pod is bound to a node that is not Ready, unless it tolerates that.",
-        check_node_ready,
-        EVENTS,
-        SLACK,
-        needs=Needs(kinds=("Pod", "Node")),
-    ),
-    "ports-distinct": Check(
-        "No two pods on a node use the same host port.", check_host_ports, EVENTS, needs=Needs(kinds=("Pod", "Node"))
-    ),
+    "ports-distinct": _of_bindings("No two pods on a node use the same host port.", check_host_ports),
     "scheduled-if-it-fits": Check(
         "At the end of the run no pod is unscheduled while a node has room for it.",
         check_pending_pods,

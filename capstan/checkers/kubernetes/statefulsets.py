@@ -8,8 +8,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
 from capstan.checkers.checker import Check, Finding, Needs
-from capstan.checkers.object_checks import Object, ViolationCollector, describe_object, observer_events
-from capstan.checkers.options import Option, Options
+from capstan.checkers.object_checks import SLACK, Object, ViolationCollector, describe_object, observer_events
+from capstan.checkers.options import Options
 from capstan.history.run import ObjectEvent, Run
 from cluster.api import meta, views
 
@@ -107,7 +107,6 @@ def _wanted_revision(statefulset: Object, number: int) -> str:
     return str(status.get("currentRevision" if old else "updateRevision") or "")
 
 
-SLACK = {"slack": Option("duration", "how stale the controller's cache may be", 1.0)}
 CHECKS: Mapping[str, Check] = {
     "statefulset-in-order": Check(
         "A StatefulSet creates a pod only when all pods with lower numbers are ready (unless it is Parallel).",

@@ -9,9 +9,10 @@ Source: Kubernetes, "Persistent Volumes" (access modes, binding, storage object 
 import math
 from collections.abc import Iterator, Mapping
 
-from capstan.checkers.checker import Check, Finding, Needs, nothing_to_check
+from capstan.checkers.checker import Check, Finding, Needs, summarize_proof
 from capstan.checkers.fault_windows import explain_faults
 from capstan.checkers.kubernetes.containers import ContainerRun, container_runs
+from capstan.checkers.numbers import end_time
 from capstan.checkers.object_checks import (
     Object,
     ObjectCache,
@@ -41,7 +42,6 @@ CLAIM, VOLUME = "PersistentVolumeClaim", "PersistentVolume"
 
 
 def _check_one_writer(run: Run, _: Options) -> Finding:
-    name = "one-writer-per-volume"
     mounts: dict[str, dict[str, Object]] = {}
     for _time, _host, data, _event in journal_events(run, "mounted"):
         if data["disk"] and data["once"]:
@@ -57,18 +57,14 @@ def _check_one_writer(run: Run, _: Options) -> Finding:
             old = next((b for b in before if b.node != new.node and b.until > new.since), None)
             before.append(new)
             if old is not None:
-                end = "the end" if old.until == math.inf else f"{old.until:.3f} s"
                 sentences.append(
                     f"volume {mount['volume']} had two writers: pod {mounts[old.uid][disk]['pod']} on {old.node} until "
-                    f"{end}, and pod {mount['pod']} on {new.node} from {new.since:.3f} s"
+                    f"{end_time(old.until)}, and pod {mount['pod']} on {new.node} from {new.since:.3f} s"
                 )
                 sentences += [*_forced(run, disk, old), *explain_faults(run, old.node, old.since, new.since)]
                 nodes += [old.node, new.node]
-    count = sum(map(len, writers.values()))
-    if sentences:
-        return Finding(name, "violated", sentences[0], count, sentences, hosts=nodes)
     what = "containers that write to attached ReadWriteOnce disks, as of the class network"
-    return Finding(name, "ok", f"holds for {count} {what}", count) if count else nothing_to_check(name, what)
+    return summarize_proof("one-writer-per-volume", sentences, sum(map(len, writers.values())), what, {}, nodes)
 
 
 def _forced(run: Run, disk: str, writer: ContainerRun) -> Iterator[str]:
@@ -145,8 +141,7 @@ def _check_settled(run: Run, options: Options) -> Finding:
     changed: dict[str, float] = {}
     removed: list[Object] = []
     ephemeral: dict[str, str] = {}
-    for event in observer_events(run, CLAIM, VOLUME, "Pod", "Node"):
-        objects.apply(event)
+    for event, _before in objects.follow(run, CLAIM, VOLUME, "Pod", "Node"):
         changed[meta.uid_of(event.object)] = event.time
         if event.kind == VOLUME and event.type == "DELETED":
             removed.append(event.object)

@@ -6,13 +6,14 @@ where values repeat and outcomes are unknown. The rules do not cover every illeg
 
 import math
 from bisect import bisect_left, bisect_right
-from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, NamedTuple
 
+from capstan.checkers.clients.sessions import written_value
+from capstan.checkers.grouping import grouped
 from capstan.checkers.linearizability.lock_models import LockModel, parse_acquire
-from capstan.checkers.linearizability.models import CasRegister, Model, Register
+from capstan.checkers.linearizability.models import CasRegister, Model
 from capstan.history.record import Operation
 
 AnomalyKind = Literal[
@@ -62,7 +63,7 @@ def find_anomaly(history: Sequence[Operation], numbers: Sequence[int], model: Mo
     # The rules rest on what these very models allow, and a subclass may allow more.
     if type(model) is LockModel:
         return _two_holders(history, numbers, answered, model.max_clock_rate)
-    if type(model) in (CasRegister, Register):
+    if type(model) is CasRegister:
         return next(filter(None, map(_Register(history, numbers, model.initial()).judge, answered)), None)
     return None
 
@@ -103,17 +104,12 @@ _EMPTY = _Ranking(())
 
 
 def _by_value(entries: Iterable[_Entry]) -> dict[Any, _Ranking]:
-    groups = defaultdict(list)
-    for entry in entries:
-        groups[entry.value].append(entry)
-    return {value: _Ranking(group) for value, group in groups.items()}
+    return {value: _Ranking(group) for value, group in grouped(entries, lambda entry: entry.value).items()}
 
 
 def value_left(o: Operation) -> Any:
     """Returns the value that a register has after a read, or after a change that took effect."""
-    if o.kind == "cas":
-        return o.value[1]
-    return o.result if o.kind == "read" else o.value if o.kind == "write" else None
+    return o.result if o.kind == "read" else written_value(o)
 
 
 def _may_change(o: Operation) -> bool:

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 
 from capstan.checkers.checker import Check, CheckOutcome, Finding, Needs, nothing_to_check
 from capstan.checkers.datatypes.tally import noting_left_out
+from capstan.checkers.grouping import grouped
 from capstan.checkers.linearizability.anomalies import Anomaly, find_anomaly
 from capstan.checkers.linearizability.lock_models import LeaseModel, LockModel
 from capstan.checkers.linearizability.models import CasRegister, Model
@@ -66,9 +67,7 @@ def check_history(
     model = model or CasRegister()
     budget = budget or Budget()
     operations = list(history)
-    by_key: dict[str, list[int]] = {}
-    for number, operation in enumerate(operations):
-        by_key.setdefault(operation.key, []).append(number)
+    by_key = grouped(range(len(operations)), lambda number: operations[number].key)
     keys = tuple(_check_key(key, operations, by_key[key], model, budget) for key in sorted(by_key))
     outcomes = [key.outcome for key in keys]
     outcome: SearchOutcome = "illegal" if "illegal" in outcomes else "unknown" if "unknown" in outcomes else "ok"
@@ -128,16 +127,6 @@ KINDS: Mapping[str, tuple[str, ...]] = {
 _CHECK_OUTCOMES: Mapping[SearchOutcome, CheckOutcome] = {"ok": "ok", "illegal": "violated", "unknown": "unknown"}
 
 
-def select_operations(history: Sequence[Operation], kinds: Sequence[str], keys: Sequence[str]) -> list[int]:
-    """Numbers of the operations to check."""
-    return [
-        number
-        for number, o in enumerate(history)
-        if o.kind in kinds and (not keys or o.key in keys)
-        if not o.asks_service
-    ]
-
-
 def create_model(name: str, max_clock_rate: float) -> Model:
     if name == "lock":
         return LockModel(max_clock_rate)
@@ -154,7 +143,9 @@ def _model_applies(model: str, key: str, locks: frozenset[str], leases: frozense
 def check_linearizable(run: Run, options: Options) -> Finding:
     name, kinds, serializable = options["model"], KINDS[options["model"]], options["serializable"]
     # With revisions a serializable read can be checked too: its answer must fit the revision that it names.
-    numbers = select_operations(run.operations, kinds, options["keys"])
+    numbers = [n for n, o in enumerate(run.operations) if o.kind in kinds and not o.asks_service]
+    if options["keys"]:
+        numbers = [n for n in numbers if run.operations[n].key in options["keys"]]
     locks = frozenset(o.key for o in run.operations if o.kind == "acquire")
     leases = frozenset(o.key for o in run.operations if o.kind == "grant")
     if leases or name in ("lock", "lease"):

@@ -21,17 +21,29 @@ def parse_acquire(value: Any) -> tuple[Any, float]:
     return value, math.inf
 
 
-@dataclass(frozen=True, slots=True)
-class LockModel:
-    """One lock with acquire, release and keepalive, held by one owner at a time.
+def reports_expired(o: Operation) -> bool:
+    """Returns whether the answer to an operation on a lease says that the lease is gone."""
+    return o.result is False or (o.kind == "read" and o.result is None)
 
-    The state is (hold, time): hold is None or (owner, seconds granted, earliest expiry), time the latest expiry in the
-    order so far. `max_clock_rate`: rate of the fastest clock."""
+
+@dataclass(frozen=True, slots=True)
+class _Expiring:
+    """What the models of locks and leases share. `max_clock_rate` is the rate of the fastest clock."""
 
     max_clock_rate: float = 1.0
 
     def initial(self) -> State:
         return None, -math.inf
+
+    def hints(self, operations: Sequence[Operation]) -> SearchHints:
+        return no_hints(operations)
+
+
+class LockModel(_Expiring):
+    """One lock with acquire, release and keepalive, held by one owner at a time.
+
+    The state is (hold, time): hold is None or (owner, seconds granted, earliest expiry), time the latest expiry in the
+    order so far."""
 
     def step(self, state: State, operation: Operation) -> tuple[bool, State]:
         held, since = _unpack_state(state)
@@ -77,29 +89,19 @@ class LockModel:
     def passive(self, operation: Operation) -> bool:
         return operation.result is False
 
-    def hints(self, operations: Sequence[Operation]) -> SearchHints:
-        return no_hints(operations)
 
-
-@dataclass(frozen=True, slots=True)
-class LeaseModel:
+class LeaseModel(_Expiring):
     """One lease with grant, keepalive, revoke, and reads of the key that is attached to it (None: the key is gone).
 
     The state is (lease, time): lease is None or (seconds granted, earliest expiry), time the latest expiry in the order
-    so far. `max_clock_rate`: rate of the fastest clock."""
-
-    max_clock_rate: float = 1.0
-
-    def initial(self) -> State:
-        return None, -math.inf
+    so far."""
 
     def step(self, state: State, operation: Operation) -> tuple[bool, State]:
         held, since = _unpack_state(state)
         if operation.end < since:
             return False, state
         legal, after = self._step(held, operation)
-        gone = operation.result is False or (operation.kind == "read" and operation.result is None)
-        expires = operation.kind == "grant" or (operation.outcome == "ok" and gone)
+        expires = operation.kind == "grant" or (operation.outcome == "ok" and reports_expired(operation))
         return legal, (after, _advance_time(held, since, expired=legal and expires and after is not held))
 
     def _step(self, state: State, operation: Operation) -> tuple[bool, State]:
@@ -113,8 +115,7 @@ class LeaseModel:
             return False, state
         if operation.outcome != "ok":
             return True, self._step_unknown_outcome(state, operation)
-        gone = operation.result is False or (kind == "read" and operation.result is None)
-        if gone:
+        if reports_expired(operation):
             return (True, None) if state is None or _may_have_expired(state, operation) else (False, state)
         if kind == "revoke":
             return state is not None or operation.result is None, None
@@ -138,9 +139,6 @@ class LeaseModel:
 
     def passive(self, operation: Operation) -> bool:
         return operation.kind == "read" or operation.result is False
-
-    def hints(self, operations: Sequence[Operation]) -> SearchHints:
-        return no_hints(operations)
 
 
 def _unpack_state(state: State) -> tuple[Any, float]:

@@ -129,9 +129,3 @@ def _required_and_resulting_state(o: Operation) -> tuple[State | UnknownState, S
 def _is_unobserved(operation: Operation, observed: set[Any]) -> bool:
     uncertain = operation.outcome == "unknown" and operation.kind in ("write", "delete")
     return uncertain and operation.value not in observed
-
-
-class Register(CasRegister):
-    """One value with read and write only."""
-
-    __slots__ = ()

@@ -10,6 +10,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from capstan.checkers.clients.sessions import written_value
+from capstan.checkers.grouping import grouped
 from capstan.history.record import Operation
 
 CHANGES = ("write", "cas", "delete")
@@ -89,11 +91,6 @@ def _is_change(o: Operation) -> bool:
     return o.kind == "write" or (o.kind == "cas" and o.result is not False) or (o.kind == "delete" and o.result is True)
 
 
-def _value_after(o: Operation) -> Any:
-    """The key's value after this change."""
-    return {"write": o.value, "delete": None}.get(o.kind) if o.kind != "cas" else o.value[1]
-
-
 def _duplicate_revisions(history: Sequence[Operation], keys: Iterable[_Key]) -> Iterator[RevisionConflict]:
     owner: dict[int, int] = {}
     for revision, number in sorted(change for key in keys for change in key.changes):
@@ -127,7 +124,7 @@ def _backward_revisions(history: Sequence[Operation], floors: Sequence[int]) -> 
         if floor < 0 or operation.outcome != "ok" or not operation.revision or operation.mode == "serializable":
             continue
         before = history[floor]
-        made = operation.kind in CHANGES and _is_change(operation)
+        made = _is_change(operation)
         if operation.revision < before.revision or (made and operation.revision == before.revision):
             sentence = (
                 f"the {operation.sentence()} is at revision {operation.revision}, though the {before.sentence()}, "
@@ -144,9 +141,7 @@ class _KeyCheck:
         self._changes = sorted(key.changes)
         self._observations = sorted(key.observations, key=lambda s: (s.revision, s.number))
         self._floors = floors
-        self._unordered: dict[Any, list[int]] = {}
-        for number in key.unordered_changes:
-            self._unordered.setdefault(_value_after(history[number]), []).append(number)
+        self._unordered = grouped(key.unordered_changes, lambda number: written_value(history[number]))
 
     def run(self) -> Iterator[RevisionConflict]:
         value: Any = None
@@ -156,7 +151,7 @@ class _KeyCheck:
         for seen in self._observations:
             while place < len(self._changes) and self._changes[place][0] <= seen.revision:
                 at, by = self._changes[place]
-                value = _value_after(self._history[by])
+                value = written_value(self._history[by])
                 place += 1
             if seen.equal and seen.value != value:
                 number = self._claim_unordered_change(seen, at)

@@ -1,6 +1,7 @@
 """The check "list-append": the anomalies in a history of transactions, each with its proof, after Elle."""
 
 from array import array
+from collections import Counter
 from collections.abc import Mapping, Sequence
 
 from capstan.checkers.checker import Check, Finding, Needs, nothing_to_check
@@ -8,14 +9,13 @@ from capstan.checkers.options import Option, Options
 from capstan.checkers.transactions.anomalies import MODELS, describe_anomaly, weakest_forbidding_models
 from capstan.checkers.transactions.cycles import EDGE_NAMES, PROCESS, REALTIME, RW, WR, WW, Cycle
 from capstan.checkers.transactions.elle_models import FORBIDDEN
-from capstan.checkers.transactions.explain import describe_transaction, explain_cycle, format_cycle
+from capstan.checkers.transactions.explain import cycle_heading, describe_transaction, explain_cycle
 from capstan.checkers.transactions.list_append import (
     Anomaly,
     ListAppendAnalysis,
     analyze_history,
     dependency_cycles,
 )
-from capstan.history.record import Operation
 from capstan.history.run import Run
 
 NAME = "list-append"
@@ -64,10 +64,7 @@ def _finding(model: str, analysis: ListAppendAnalysis, numbers: Sequence[int], a
     because = explain_anomalies(analysis, model)
     for cycle in found:
         if cycle.kind in forbidden:
-            because += [
-                f"{cycle.kind}: {describe_anomaly(cycle.kind)}. {format_cycle(cycle)}",
-                *explain_cycle(analysis, cycle),
-            ]
+            because += [cycle_heading(cycle), *explain_cycle(analysis, cycle)]
     excluded = dict.fromkeys(name for kind in bad for name in weakest_forbidding_models(kind))
     summary = f"not {model}: {', '.join(bad)}; {_describe_excluded_models(list(excluded))}"
     return Finding(NAME, "violated", summary, answered, because, evidence_of(analysis, found, bad, numbers), figures)
@@ -79,10 +76,10 @@ def _describe_excluded_models(models: list[str]) -> str:
 
 
 def _limit_per_kind(anomalies: list[Anomaly]) -> list[Anomaly]:
-    seen: dict[str, int] = {}
+    seen = Counter[str]()
     chosen = []
     for anomaly in anomalies:
-        seen[anomaly.kind] = seen.get(anomaly.kind, 0) + 1
+        seen[anomaly.kind] += 1
         if seen[anomaly.kind] <= MAX_ANOMALIES_PER_KIND:
             chosen.append(anomaly)
     return chosen
@@ -91,15 +88,11 @@ def _limit_per_kind(anomalies: list[Anomaly]) -> list[Anomaly]:
 def _explain_anomaly(analysis: ListAppendAnalysis, anomaly: Anomaly) -> list[str]:
     names = [f"T{i}" for i in range(1, len(anomaly.numbers) + 1)]
     definitions = [
-        f"Let {name} = {describe_transaction(_op(analysis, n))}."
+        f"Let {name} = {describe_transaction(analysis.history[n])}."
         for name, n in zip(names, anomaly.numbers, strict=True)
     ]
     subject = "T1: " if len(names) == 1 or anomaly.sentence.startswith("it ") else "T1 and T2: "
     return [f"{anomaly.kind}: {describe_anomaly(anomaly.kind)}.", *definitions, f"{subject}{anomaly.sentence}."]
-
-
-def _op(analysis: ListAppendAnalysis, number: int) -> Operation:
-    return analysis.history[number]
 
 
 def evidence_of(

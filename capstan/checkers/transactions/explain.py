@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from capstan.checkers.transactions.anomalies import describe_anomaly
 from capstan.checkers.transactions.cycles import EDGE_NAMES, PROCESS, REALTIME, RW, WR, WW, Cycle
 from capstan.checkers.transactions.list_append import ListAppendAnalysis, micro_operations
 from capstan.history.record import NEVER, Operation, format_micro_operations
@@ -28,10 +29,10 @@ def explain_cycle(
     return sentences
 
 
-def format_cycle(cycle: Cycle) -> str:
-    """ "T1 -rw-> T2 -wr-> T1"."""
+def cycle_heading(cycle: Cycle) -> str:
+    """Returns its kind, what that means, and its edges as in "T1 -rw-> T2 -wr-> T1"."""
     parts = [f"T{i} -{EDGE_NAMES[bit]}->" for i, (_, _, bit) in enumerate(cycle.edges, start=1)]
-    return " ".join([*parts, "T1"])
+    return f"{cycle.kind}: {describe_anomaly(cycle.kind)}. {' '.join(parts)} T1"
 
 
 def describe_transaction(o: Operation) -> str:
@@ -64,7 +65,7 @@ def _appended(o: Operation) -> list[tuple[Any, Any]]:
 
 def _observed_append(analysis: ListAppendAnalysis, u: int, v: int) -> tuple[Any, Any, Sequence[Any]]:
     own = set(_appended(analysis.history[u]))
-    for key, version in analysis.reads[v].items():
+    for key, version in analysis.first_reads(v).items():
         if version and key in analysis.orders and (key, version[-1]) in own:
             return key, version[-1], version
     raise AssertionError(f"{v} read nothing of {u}")
@@ -91,12 +92,10 @@ def _next_append(analysis: ListAppendAnalysis, u: int, v: int) -> tuple[Any, Any
 
 def _unread_append(analysis: ListAppendAnalysis, u: int, v: int) -> tuple[Any, Sequence[Any], Any]:
     for key, element in _appended(analysis.history[v]):
-        version, order = analysis.reads[u].get(key), analysis.orders.get(key)
+        version, order = analysis.first_reads(u).get(key), analysis.orders.get(key)
         if version is None or order is None:
             continue
-        following = order[len(version)] if len(version) < len(order) else None
-        if (following == element and len(version) < len(order)) or (
-            len(version) == len(order) and element not in order
-        ):
+        is_next = len(version) < len(order) and order[len(version)] == element
+        if is_next or (len(version) == len(order) and element not in order):
             return key, version, element
     raise AssertionError(f"{u} missed nothing of {v}")

@@ -5,7 +5,7 @@ After Kingsbury and Alvaro (2020), "Elle: Inferring Isolation Anomalies from Exp
 list shows all its earlier versions, so the longest read gives the order of versions.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import chain
 from typing import Any
@@ -37,46 +37,11 @@ class _List:
     contradictory: bool = False
 
 
-class _Writers(Mapping[tuple[Any, Any], int]):
-    def __init__(self, lists: Mapping[Any, _List]) -> None:
-        self._lists = lists
-
-    def __getitem__(self, appended: tuple[Any, Any]) -> int:
-        return self._lists[appended[0]].writers[appended[1]]
-
-    def __iter__(self) -> Iterator[tuple[Any, Any]]:
-        return ((key, element) for key, known in self._lists.items() for element in known.writers)
-
-    def __len__(self) -> int:
-        return sum(len(known.writers) for known in self._lists.values())
-
-
-class _Reads(Mapping[int, dict[Any, Version]]):
-    def __init__(self, history: Sequence[Operation]) -> None:
-        self._history = history
-
-    def __getitem__(self, number: int) -> dict[Any, Version]:
-        if not 0 <= number < len(self._history) or (o := self._history[number]).kind != "txn" or o.outcome != "ok":
-            raise KeyError(number)
-        first: dict[Any, Any] = {}
-        for step in o.result:
-            first.setdefault(step[1], step)
-        return {key: tuple(value or ()) for name, key, value in first.values() if name == "r"}
-
-    def __iter__(self) -> Iterator[int]:
-        return (number for number, o in enumerate(self._history) if o.kind == "txn" and o.outcome == "ok")
-
-    def __len__(self) -> int:
-        return sum(1 for _ in self)
-
-
 @dataclass(slots=True)
 class ListAppendAnalysis:
     """What follows from a history of transactions, which are numbered by their places in it."""
 
     history: Sequence[Operation]
-    writers: Mapping[tuple[Any, Any], int] = field(default_factory=dict)
-    """(key, element) to the transaction that appends it, of whatever outcome."""
     orders: dict[Any, Version] = field(default_factory=dict)
     """Key to its longest version that was read, without keys whose reads contradict each other."""
     anomalies: list[Anomaly] = field(default_factory=list)
@@ -84,10 +49,17 @@ class ListAppendAnalysis:
     """Transactions of unknown outcome that took effect, as one of their appends was read."""
     duplicate_appends: list[tuple[Any, Any, int, int]] = field(default_factory=list)
     """(key, element, first, second) for elements that two transactions append: such a key cannot be checked."""
-    reads: Mapping[int, dict[Any, Version]] = field(default_factory=dict)
-    """Answered transaction to the version of each key that it read before appending to it."""
     lists: dict[Any, _List] = field(default_factory=dict)
-    """By key. `writers` and `reads` are views, as tables of their own would take more memory than the history."""
+    """What is known about each key."""
+
+    def first_reads(self, number: int) -> dict[Any, Version]:
+        """Returns the version of each key that an answered transaction read before appending to it.
+
+        A table of these would take more memory than the history."""
+        first: dict[Any, Any] = {}
+        for step in self.history[number].result:
+            first.setdefault(step[1], step)
+        return {key: tuple(value or ()) for name, key, value in first.values() if name == "r"}
 
     def took_effect(self, number: int) -> bool:
         return self.history[number].outcome == "ok" or number in self.observed_unknown
@@ -102,7 +74,7 @@ def micro_operations(operation: Operation) -> Version:
 def analyze_history(history: Sequence[Operation]) -> ListAppendAnalysis:
     """All but the dependency graph; linear in the size of the reads."""
     lists: dict[Any, _List] = {}
-    analysis = ListAppendAnalysis(history, _Writers(lists), reads=_Reads(history), lists=lists)
+    analysis = ListAppendAnalysis(history, lists=lists)
     for number, o in enumerate(history):
         for name, key, element in o.value if o.kind == "txn" else ():
             if name == "append":

@@ -16,7 +16,6 @@ from typing import Any
 from capstan.checkers.checker import Check, Finding, Needs, nothing_to_check
 from capstan.checkers.datatypes.tally import noting_left_out
 from capstan.checkers.options import Options
-from capstan.checkers.transactions.anomalies import describe_anomaly
 from capstan.checkers.transactions.check import (
     MAX_ANOMALIES_PER_KIND,
     MODEL,
@@ -26,7 +25,7 @@ from capstan.checkers.transactions.check import (
 )
 from capstan.checkers.transactions.cycles import FEW_STATES, PROCESS, REALTIME, RW, WR, WW, Cycle
 from capstan.checkers.transactions.elle_models import FORBIDDEN
-from capstan.checkers.transactions.explain import explain_cycle, format_cycle
+from capstan.checkers.transactions.explain import cycle_heading, explain_cycle
 from capstan.checkers.transactions.list_append import Anomaly, ListAppendAnalysis, dependency_cycles
 from capstan.history.record import FINAL_MODE, Operation
 from capstan.history.run import Run
@@ -96,8 +95,7 @@ def _finding(history: Sequence[Operation], numbers: Sequence[int], model: str, e
         return Finding(NAME, "ok", summary, answered, figures=figures)
     because = explain_anomalies(found.analysis, model)
     for cycle in [cycle for cycle in cycles if cycle.kind in bad][:MAX_ANOMALIES_PER_KIND]:
-        because.append(f"{cycle.kind}: {describe_anomaly(cycle.kind)}. {format_cycle(cycle)}")
-        because += explain_cycle(found.analysis, cycle, found.reason)
+        because += [cycle_heading(cycle), *explain_cycle(found.analysis, cycle, found.reason)]
     evidence = evidence_of(found.analysis, cycles, bad, numbers)
     return Finding(NAME, "violated", f"not {model}: {', '.join(bad)}", answered, because, evidence, figures)
 

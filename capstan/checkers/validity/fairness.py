@@ -19,7 +19,7 @@ from capstan.checkers.application import (
 )
 from capstan.checkers.checker import STORE
 from capstan.checkers.clients.final_readers import some_names
-from capstan.checkers.clients.requests import workload_of
+from capstan.checkers.clients.requests import asks_store, workload_of
 from capstan.checkers.fault_windows import fault_end, hitting, machine_of, overlaps
 from capstan.checkers.inventory import SeenPod
 from capstan.checkers.validity.chances import span_of, time_of_effect
@@ -164,7 +164,7 @@ def names_pods(fault: InjectedFault) -> bool:
 
 def touching_store(run: Run, faults: Sequence[InjectedFault]) -> list[InjectedFault]:
     """Returns the faults that may have met the control plane, or a client of the store on a worker."""
-    places = {o.site for o in run.operations if not o.asks_service and not is_own(run, o.workload)}
+    places = {o.site for o in run.operations if asks_store(run, o)}
     sites = {machine_of(run, place) for place in places}
 
     def touches(fault: InjectedFault) -> bool:
@@ -183,10 +183,6 @@ def _side_of_all_masters(run: Run, fault: InjectedFault) -> set[str]:
     sides = [{machine_of(run, name) for name in group} for group in fault.groups]
     with_masters = [side for side in sides if not all(map(is_worker, side))]
     return with_masters[0] if len(with_masters) == 1 else set()
-
-
-def is_own(run: Run, workload: str) -> bool:
-    return workload in run.meta.own_clients
 
 
 def listed_faults(faults: Sequence[InjectedFault]) -> str:

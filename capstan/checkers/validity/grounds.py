@@ -86,7 +86,7 @@ class Grounds:
         self.cuts = Cuts(run, self.subjects, [options["site"] for options in availability])
         self.judged: list[Subject] = []
         """The subject of each check that `judge` has been called for."""
-        self._exposures: dict[Application | None, Exposure] = {}
+        self._exposures: dict[tuple[Application | None, bool], Exposure] = {}
         self._sides: dict[tuple[Application | None, bool], Sides | None] = {}
         self._recorded = run
         self._availability = availability
@@ -160,15 +160,11 @@ class Grounds:
         remark = sides.gap or Detail("side-without-clients", sides.sentence)
         return _with_remark(finding, remark) if sides.unserved else finding
 
-    def exposure(self, application: Application | None) -> Exposure:
-        """Returns what the faults could do to an application, or without one to the store."""
-        if application not in self._exposures:
-            self._exposures[application] = Exposure(self._recorded, application)
-        return self._exposures[application]
-
-    @cached_property
-    def _exposure_of_hosts(self) -> Exposure:
-        return Exposure(self._recorded, None, of_hosts=True)
+    def exposure(self, application: Application | None, *, of_hosts: bool = False) -> Exposure:
+        """Returns what the faults could do to an application, or without one to the store or the user's hosts."""
+        if (application, of_hosts) not in self._exposures:
+            self._exposures[application, of_hosts] = Exposure(self._recorded, application, of_hosts=of_hosts)
+        return self._exposures[application, of_hosts]
 
     def _in_clusters(self, name: str, case: _Case) -> Finding:
         members, kinds = tuple(self._recorded.members), case.kinds
@@ -276,17 +272,15 @@ class Grounds:
         if needs.faults and self._missed is None and (missing := fairness.healed_at_once(self._recorded)):
             return missing
         judges_data = not needs.requests
+        if idle := self._idle_client(case.own, each_kind=judges_data):
+            return idle
+        without_data = self._without_data(case.own) if judges_data else None
         if application is None:
-            idle = self._idle_client(case.own, each_kind=judges_data)
-            return idle or self._without_data(case.own if judges_data else ())
+            return without_data
         unfair = fairness.unfair_to(self._recorded, application, judges_data=judges_data, wants_answers=needs.answers)
         if unfair and unfair.key == "touch" and needs.requests:  # the same mistake, with a better remedy
             unfair = self.cuts.missing(application, case.options["site"]) or unfair
-        return (
-            self._idle_client(case.own, each_kind=judges_data)
-            or unfair
-            or self._without_data(case.own if judges_data else ())
-        )
+        return unfair or without_data
 
     def _with_chances(self, case: _Case, finding: Finding) -> Finding:
         """Returns an ok with the number of its chances to fail, or unknown if it had none."""
@@ -308,7 +302,7 @@ class Grounds:
         return Chances(0, missing) if missing else found
 
     def _chances_of_data(self, case: _Case, finding: Finding) -> Chances | None:
-        exposure = self._exposure_of_hosts if case.subject.about == "added" else self.exposure(case.subject.application)
+        exposure = self.exposure(case.subject.application, of_hosts=case.subject.about == "added")
         needs = case.check.needs
         operations = finding.judged
         if operations is None:
@@ -432,11 +426,9 @@ class Grounds:
             return fairness.HEALED_AT_ONCE
         if fault.error:
             return "correct this entry"
-        return (
-            "aim it at what is in use, or let it last longer"
-            if fault.links and not fault.effect
-            else "correct its target"
-        )
+        if fault.links and not fault.effect:
+            return "aim it at what is in use, or let it last longer"
+        return "correct its target"
 
     @cached_property
     def mechanisms(self) -> Mechanisms:

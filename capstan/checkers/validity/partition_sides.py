@@ -33,23 +33,11 @@ WITHOUT_MACHINE = "which names no machine; write `machine of ...` to cut off the
 
 @dataclass(frozen=True, slots=True)
 class Sides:
-    """The sides of one partition that had clients, and those that lacked them.
-
-    They `are_chosen` if the scenario has placed every client with `at`, or has isolated pods from all clients.
-    `needed_clients` is the number of sides if each workload had too few clients to deal one to each, and else 0."""
+    """The sides of one partition that had clients, and those that lacked them. It has a `gap` unless that is meant."""
 
     served: tuple[Names, ...]
     unserved: tuple[Names, ...]
-    are_chosen: bool = False
-    needed_clients: int = 0
-
-    @property
-    def gap(self) -> Gap | None:
-        if not self.unserved or self.are_chosen:
-            return None
-        if needed := self.needed_clients:
-            return gap("cut-not-met", f"{self.sentence}; write `clients: {needed}` in the workload", clients=needed)
-        return Gap("cut-not-met", f"{self.sentence}; write `at: every side`")
+    gap: Gap | None = None
 
     @property
     def sentence(self) -> str:
@@ -76,18 +64,21 @@ def sides_of(run: Run, application: Application | None, *, judges_data: bool) ->
             sides = _of_application(run, cut, during, without_addons(application), judges_data)
         if sides is not None and not sides.unserved:
             return sides
-        first = first or (sides and _with_cause(sides, cut, during, of_pods=application is not None))
+        if sides is not None and first is None:
+            first = replace(sides, gap=_gap(sides, cut, during, of_pods=application is not None))
     return first
 
 
-def _with_cause(sides: Sides, cut: InjectedFault, operations: Sequence[Operation], *, of_pods: bool) -> Sides:
-    """Returns the sides with the reason why some had no clients, on which the remedy depends."""
+def _gap(sides: Sides, cut: InjectedFault, operations: Sequence[Operation], *, of_pods: bool) -> Gap | None:
+    """Returns None if the scenario has placed every client with `at`, or has isolated pods from all clients."""
     unplaced = [o for o in _one_of_each_site(operations) if not o.site]
-    if of_pods and is_isolation(cut):  # it deals out none of these clients, and `at` can put none beside a pod
-        return replace(sides, are_chosen=not unplaced or all(name.startswith(POD) for name in cut.targets))
-    dealt = Counter(workload_of(o) for o in unplaced if cut.place_of(o.client))
-    are_few = bool(dealt) and max(dealt.values()) < len(cut.groups)
-    return replace(sides, are_chosen=not unplaced, needed_clients=len(cut.groups) if are_few else 0)
+    isolates = of_pods and is_isolation(cut)  # it deals out none of these clients, and `at` can put none beside a pod
+    if not unplaced or (isolates and all(name.startswith(POD) for name in cut.targets)):
+        return None
+    dealt, needed = Counter(workload_of(o) for o in unplaced if cut.place_of(o.client)), len(cut.groups)
+    if not isolates and dealt and max(dealt.values()) < needed:
+        return gap("cut-not-met", f"{sides.sentence}; write `clients: {needed}` in the workload", clients=needed)
+    return Gap("cut-not-met", f"{sides.sentence}; write `at: every side`")
 
 
 def place_of_clients(run: Run, operations: Iterable[Operation]) -> str:

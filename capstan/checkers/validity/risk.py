@@ -26,7 +26,7 @@ from capstan.checkers.application import (
 from capstan.checkers.checker import Chances, Needs, Risk, Stake
 from capstan.checkers.clients.acknowledged import is_acknowledged_write
 from capstan.checkers.clients.final_readers import some_names
-from capstan.checkers.clients.requests import workload_of
+from capstan.checkers.clients.requests import asks_store, workload_of
 from capstan.checkers.fault_windows import fault_end, hitting
 from capstan.checkers.inventory import SeenPod
 from capstan.checkers.validity import fairness
@@ -244,7 +244,7 @@ class Exposure:
     def _operations(self) -> list[Operation]:
         run = self._run
         if self._application is None:
-            return [o for o in run.operations if not o.asks_service and o.workload not in run.meta.own_clients]
+            return [o for o in run.operations if asks_store(run, o)]
         return [o for o in run.operations if workload_of(o) in self._application.workloads]
 
     def _unsynced_bytes(self) -> int | None:

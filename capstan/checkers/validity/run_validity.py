@@ -10,9 +10,6 @@ from capstan.history.host_states import ending_rule
 from capstan.history.run import InjectedFault, Run
 from cluster.base.wording import counted
 
-STEADY_STATE_PREFIX = "steady state"
-"""The texts of the steady state's conditions begin with it. In the folders of earlier releases nothing else tells."""
-
 
 def _check_faults_hit(run: Run, options: Options) -> Finding:
     """A fault that let messages pass which it should have hit is a violation. One that could not be injected, or that

@@ -58,10 +58,6 @@ class Subjects:
         meta = self._run.meta
         return (meta.traced and not meta.added) or any(host.startswith(STORE_PREFIX) for host in meta.machines)
 
-    @property
-    def has_cluster(self) -> bool:
-        return self.has_components or bool(self._run.meta.added)
-
     def application(self, workloads: Sequence[str] = ()) -> Subject:
         """Returns the application of these workloads, or of all that ask pods."""
         names = tuple(workloads or self.asking_pods)

@@ -24,10 +24,11 @@ from capstan.checkers.clients.final_readers import some_names
 from capstan.checkers.clients.requests import workload_of
 from capstan.checkers.fault_windows import cuts_of, fault_end, hitting, is_on_side, overlaps, side_index
 from capstan.checkers.inventory import SeenPod
+from capstan.checkers.reach import is_among
 from capstan.checkers.validity.chances import span_of
 from capstan.checkers.validity.fairness import HEALED_AT_ONCE
 from capstan.checkers.validity.gaps import Gap, GapKey, gap
-from capstan.checkers.validity.partition_sides import asks_pods, side_of_client
+from capstan.checkers.validity.partition_sides import asks_pods, is_isolation, side_of_client
 from capstan.checkers.validity.subjects import Subjects
 from capstan.history.members import cluster_of_client
 from capstan.history.record import CLIENT_OFF, FINAL_MODE, Operation
@@ -204,20 +205,16 @@ def _are_apart(cut: InjectedFault, one: _End, other: _End) -> bool:
     """A connection needs both directions. A cut between machines spares what is within one."""
     if one == other:
         return False
-    if one.name == OUTSIDE and cut.directions is None and cut.targets == cut.groups[0]:
+    if one.name == OUTSIDE and cut.directions is None and is_isolation(cut):
         return not set(other).isdisjoint(cut.targets)  # earlier releases did not record that an isolation covers it
     for effect in cut.effects_of("cut"):
         for sender, receiver in ((one, other), (other, one)):
             is_named = sender.name in effect.targets or receiver.name in effect.receivers
             if sender.machine == receiver.machine and not is_named:
                 continue
-            if _is_among(sender, effect.targets) and _is_among(receiver, effect.receivers):
+            if is_among(effect.targets, *sender) and is_among(effect.receivers, *receiver):
                 return True
     return False
-
-
-def _is_among(end: _End, names: Sequence[str]) -> bool:
-    return not names or end.name in names or end.machine in names
 
 
 def _divides_workers(cut: InjectedFault, clusters: set[str]) -> bool:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from capstan.checkers.object_checks import Object, ObjectCache, observer_events
+from capstan.checkers.object_checks import Object, ObjectCache
 from capstan.checkers.work.aftermath import Aftermath
 from capstan.federation.checkers.losses import separates, stops
 from capstan.federation.checkers.state import targets_of
@@ -13,9 +13,7 @@ from cluster.federation.api import names
 
 def _updates(seen: Aftermath, kind: str) -> Iterator[tuple[Object, Object]]:
     """Yields each object of this kind that has changed, before and after."""
-    objects = ObjectCache()
-    for event in observer_events(seen.run, kind):
-        before = objects.apply(event)
+    for event, before in ObjectCache().follow(seen.run, kind):
         if before is not None and seen.has(event.time):
             yield before, event.object
 

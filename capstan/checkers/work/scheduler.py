@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from capstan.checkers.kubernetes.scheduling import SchedulerView
+from capstan.checkers.kubernetes.scheduling import SchedulerView, shared_port
 from capstan.checkers.object_checks import Object, observer_events
 from capstan.checkers.work.aftermath import Aftermath
 from cluster.api import meta, views
@@ -45,11 +45,7 @@ def avoided_unselected_node(seen: Aftermath) -> bool:
 
 
 def avoided_taken_port(seen: Aftermath) -> bool:
-    for pod, _, others in _candidates(seen):
-        taken = [port for other in others for port in views.host_ports(other)]
-        if any(views.host_ports_clash(wanted, port) for wanted in views.host_ports(pod) for port in taken):
-            return True
-    return False
+    return any(shared_port(pod, other) is not None for pod, _, others in _candidates(seen) for other in others)
 
 
 def avoided_full_node(seen: Aftermath) -> bool:

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from capstan.checkers.clients.acknowledged import is_acknowledged_write
+from capstan.checkers.clients.requests import asks_store
 from capstan.checkers.fault_windows import Window
 from capstan.checkers.object_checks import journal_events
 from capstan.checkers.reach import Reach, hosts_of
@@ -71,8 +72,7 @@ def broke_a_watch(seen: Aftermath) -> bool:
 
 
 def _operations(run: Run, since: float, until: float) -> Iterator[Operation]:
-    of_store = (o for o in run.operations if not o.asks_service and o.workload not in run.meta.own_clients)
-    return (o for o in of_store if since <= o.start < until)
+    return (o for o in run.operations if asks_store(run, o) and since <= o.start < until)
 
 
 def _outages(run: Run) -> Iterator[Window]:

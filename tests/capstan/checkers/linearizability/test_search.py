@@ -17,7 +17,6 @@ from capstan.checkers.linearizability.check import Budget, check_history
 from capstan.checkers.linearizability.models import (
     CasRegister,
     Model,
-    Register,
     SearchHints,
     State,
     no_hints,
@@ -206,7 +205,7 @@ def test_a_write_of_unknown_outcome_may_take_effect_much_later() -> None:
 
 def test_a_write_that_certainly_failed_must_not_be_seen() -> None:
     history = [op("write", 2, 0, 1, outcome="fail"), op("read", None, 2, 3, result=2)]
-    assert check_history(history, Register(0)).outcome == "illegal"
+    assert check_history(history, CasRegister(0)).outcome == "illegal"
 
 
 def test_keys_are_checked_separately() -> None:
