@@ -1,5 +1,7 @@
 """The rubrics by which the points of a lab's checks become a mark."""
 
+from dataclasses import dataclass
+
 POINTS, SAFETY = "points", "safety"
 RUBRICS = (POINTS, SAFETY)
 """Under `points` the checks add up. Under `safety` they do too, but an unsafe failure limits their sum."""
@@ -52,6 +54,20 @@ UNSAFE_WAYS = {
 }
 """A solution that is merely slow can break most of these rules too, so the trial says of each failure whether it is
 unsafe. The words are those of the handout."""
+
+
+@dataclass(frozen=True, slots=True)
+class Terms:
+    """The rubric and the text of a lab, under which a folder was started or is graded.
+
+    Without a `rubric` or a `lab_version`, the lab's own applies."""
+
+    rubric: str = ""
+    rubric_version: int = VERSION
+    lab_version: int | None = None
+
+
+LABS_OWN = Terms()
 
 
 def can_be_unsafe(rule: str, version: int) -> bool:
