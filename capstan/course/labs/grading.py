@@ -2,9 +2,10 @@
 
 import hmac
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import chain, zip_longest
 from random import Random
 from typing import Any
@@ -20,6 +21,7 @@ from capstan.course.labs.search import explore
 from capstan.course.labs.simulation import Failure, Simulation, Solution, StopTrial
 from capstan.course.labs.trace import Trace
 from capstan.course.labs.trials.registry import trial_of
+from capstan.course.labs.untested_seeds import ALL_SEEDS, Dodge, Evidence, further_seeds
 
 QUESTION_POINTS = 2
 _SEARCH_SECONDS = 60
@@ -135,14 +137,26 @@ class Played:
     trial: str = ""
     doubts: Mapping[str, str] = field(default_factory=dict)
     figures: Mapping[str, float | str] = field(default_factory=dict)
+    unanswered: Collection[str] = ()
+    faults: Sequence[str] = ()
 
 
-def play_seed(solution: Solution, seed: int) -> list[Played]:
+type Turn = tuple[int, str]
+"""A seed, and the one trial that is played under it."""
+
+
+def play_seed(solution: Solution, seed: int, only: Sequence[str] = ()) -> list[Played]:
     trials = []
-    for sim in play(solution, seed):
+    for sim in play(solution, seed, trials=only):
         notes = _changed_globals(solution) if seed in solution.seeds[:1] and not sim.error else []
-        trials.append(Played(seed, sim.judged, sim.failures, sim.error, notes, sim.trial, sim.doubts, sim.figures))
+        played = Played(seed, sim.judged, sim.failures, sim.error, notes, sim.trial, sim.doubts, sim.figures)
+        trials.append(replace(played, unanswered=sim.unanswered, faults=sim.faults))
     return trials
+
+
+def _play_turn(solution: Solution, turn: Turn) -> list[Played]:
+    seed, trial = turn
+    return play_seed(solution, seed, [trial])
 
 
 def failures_of(sim: Simulation | Played) -> list[Failure]:
@@ -166,6 +180,8 @@ class Tally:
         self._judged: dict[str, set[int]] = {}
         self._failed: dict[str, dict[int, Failure]] = {}
         self._seeds: set[int] = set()
+        self._undecided: dict[str, set[int]] = {}
+        self._evidence = {name: Evidence() for name in lab.checks} if lab.scenarios else {}
         self._found: dict[str, Failure] = {}
         self._unsafe: dict[str, Failure] = {}
         self._doubts: dict[str, str] = {}
@@ -185,10 +201,45 @@ class Tally:
         if sim.error:
             self.error, self.error_seed, self.error_trial = sim.error, sim.seed, sim.trial
         for rule, why in sim.doubts.items():
-            if secrecy.is_hidden(self._lab, sim.trial):
-                self.hidden_doubts.setdefault(rule, secrecy.Secret(f"{rule} ({sim.trial}): {why}", sim.seed, rule))
-            else:
-                self._doubts.setdefault(rule, f"under seed {sim.seed}, {why}")
+            self._add_doubt(sim, rule, why)
+        for rule in self._evidence.keys() & {*sim.judged, *sim.unanswered}:
+            self._evidence[rule].add(sim.faults, is_tested=rule in sim.judged)
+
+    def _add_doubt(self, sim: Simulation | Played, rule: str, why: str) -> None:
+        """The first unanswered seed is the example, since only those can cost points. Without one, the first is."""
+        is_first_unanswered = rule in sim.unanswered and not self._evidence[rule].unanswered
+        is_example = is_first_unanswered or rule not in self._undecided
+        self._undecided.setdefault(rule, set()).add(sim.seed)
+        if not is_example:
+            return
+        if secrecy.is_hidden(self._lab, sim.trial):
+            self.hidden_doubts[rule] = secrecy.Secret(f"{rule} ({sim.trial}): {why}", sim.seed, rule)
+        else:
+            self._doubts[rule] = f"under seed {sim.seed}, {why}"
+
+    def add_further(self, seeds: Sequence[int], add_turns: Callable[[Sequence[Turn]], None]) -> None:
+        """Has further seeds played in each trial in which some of these have tested nothing, up to the first error."""
+        trials = self._lab.scenarios.trials.values() if self._lab.scenarios else ()
+        spare = {trial.name: further_seeds(seeds) for trial in trials}
+        while not self.error:
+            turns: list[Turn] = []
+            for trial in trials:
+                lacking = max(self._lacking_seeds(rule, len(seeds)) for rule in trial.rules.values())
+                turns += [(seed, trial.name) for seed in spare[trial.name][:lacking]]
+                del spare[trial.name][:lacking]
+            if not turns:
+                return
+            add_turns(turns)
+
+    def _lacking_seeds(self, name: str, wanted: int) -> int:
+        is_lost = name in self._failed and not self._lab.checks[name].share
+        return 0 if is_lost or name not in self._undecided else self._evidence[name].lacking(wanted)
+
+    def _seeds_of(self, name: str) -> int:
+        """Returns how many seeds were played for a check. Each trial of a scenario has further ones of its own."""
+        if not self._lab.scenarios:
+            return len(self._seeds)
+        return len(self._judged.get(name, ())) + len(self._undecided.get(name, ()))
 
     def search(self, solution: Solution, factor: float) -> explore.Outcome | None:
         """Runs the search and counts its failure, unless the solution has no points to lose."""
@@ -221,7 +272,7 @@ class Tally:
     def seldom_judged(self) -> list[tuple[str, int]]:
         """Returns the checks that fewer than half of the seeds have judged, each with the number of those."""
         counts = ((name, len(self._judged.get(name, ()))) for name in self._lab.checks)
-        return [(name, judged) for name, judged in counts if 2 * judged < len(self._seeds)]
+        return [(name, judged) for name, judged in counts if 2 * judged < self._seeds_of(name)]
 
     def scores(self, *, hidden: bool) -> list[Score]:
         return [self._score(name, check) for name, check in self._lab.checks.items() if hidden or not check.hidden]
@@ -244,7 +295,7 @@ class Tally:
         failed, doubt = self._failed.get(name, {}), self._why_unknown(name)
         points, reason = (0, doubt) if doubt else self._earned(name, check)
         if failed and points < check.points:
-            reason = f"broken in {len(failed)} of {len(self._seeds)} seeds"
+            reason = f"broken in {len(failed)} of {self._seeds_of(name)} seeds"
             return Score(name, points, check.points, reason, self._example(name))
         if name in self._found:
             return Score(name, 0, check.points, "broken in an order that the search found", self._found[name])
@@ -259,7 +310,8 @@ class Tally:
         if not self._held(requires) and not (name == requires and name in self._doubts):
             return f"unknown until {requires} holds"
         if self._held(name):
-            return ""
+            dodge = self._evidence[name].dodge() if self._lab.scenarios else None
+            return self._why_dodged(name, dodge) if dodge else ""
         if name in self._doubts:
             return f"unknown, since no seed has put it to the test: {self._doubts[name]}"
         if name in self.hidden_doubts:
@@ -267,9 +319,16 @@ class Tally:
         cause = ", since another failure ended the runs early" if self._failed else ""
         return f"unknown: no run came so far{cause}"
 
+    def _why_dodged(self, name: str, dodge: Dodge) -> str:
+        if name in self.hidden_doubts:
+            return "unknown, since your hosts have answered too little in too many seeds; your teacher sees why"
+        seeds = "seeds" if dodge.fault == ALL_SEEDS else f"seeds with the fault {dodge.fault}"
+        counts = f"{dodge.unanswered} of {dodge.seeds} {seeds}"
+        return f"unknown, since your hosts have answered too little in {counts}: {self._doubts[name]}"
+
     def _earned(self, name: str, check: Check) -> tuple[int, str]:
         """A scenario's fault may miss, so there a share is one of the seeds that have tested the rule."""
-        failed, held, seeds = len(self._failed.get(name, ())), self._held(name), len(self._seeds)
+        failed, held, seeds = len(self._failed.get(name, ())), self._held(name), self._seeds_of(name)
         counted = held + failed if self._lab.scenarios else seeds
         points = points_for(check, counted - held if check.share else failed, counted)
         if held == seeds or failed or (check.share and not self._lab.scenarios):
@@ -314,14 +373,19 @@ def score_questions(lab: Lab, run: Sequence[Simulation], answers: Mapping[str, A
 
 
 def tally_of(solution: Solution, seeds: Sequence[int]) -> Tally:
-    """Plays the seeds up to the first error."""
+    """Plays the seeds, and further ones for those that have tested nothing, up to the first error."""
     tally = Tally(solution.lab)
-    with closing(in_order(solution, play_seed, seeds)) as results:
-        for played in chain.from_iterable(results):
-            tally.add(played)
-            tally.notes += played.notes
-            if tally.error:
-                break
+
+    def add_all[T](work: Callable[[Solution, T], list[Played]], items: Sequence[T]) -> None:
+        with closing(in_order(solution, work, items)) as results:
+            for played in chain.from_iterable(results):
+                tally.add(played)
+                tally.notes += played.notes
+                if tally.error:
+                    break
+
+    add_all(play_seed, seeds)
+    tally.add_further(seeds, partial(add_all, _play_turn))
     return tally
 
 

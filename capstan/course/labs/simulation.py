@@ -98,6 +98,10 @@ class Simulation:
         self.judged: set[str] = set()
         self.doubts: dict[str, str] = {}
         """Why a rule could not be judged, where the trial can tell."""
+        self.unanswered: set[str] = set()
+        """The rules among those for which the hosts of a scenario have answered too little."""
+        self.faults: Sequence[str] = ()
+        """The kinds of faults that have hit in a scenario."""
         self.only: Collection[str] | None = None
         """If not None, other rules are not judged."""
         self.figures: dict[str, float | str] = {}

@@ -10,24 +10,28 @@ from typing import NamedTuple
 
 from capstan.checkers import message_counts
 from capstan.checkers.checker import CheckResult, Finding, Verdict
+from capstan.checkers.fault_windows import hitting
 from capstan.checkers.measures import measures_of
 from capstan.checkers.registry import evaluate, verdict_of
 from capstan.course.labs.process.guards import MEMORY_BYTES
 from capstan.course.labs.scenarios.mounting import MountedTrial
-from capstan.course.labs.scenarios.requests import BROKEN, OK, UNTESTED, Answer, Judged
+from capstan.course.labs.scenarios.requests import BROKEN, OK, UNANSWERED, UNTESTED, Answer, Judged
 from capstan.execution.runner import simulate
 from capstan.history.host_states import INVARIANT, ending_rule
+from capstan.history.record import FINAL_MODE
 from capstan.history.run import Run
 from capstan.hunt.realizing import for_seed
 from capstan.scenario.model import Scenario
 from capstan.scenario.workloads import own_programs
 from cluster.base.errors import UsageError
 
+_GAPS_OF_FAULTS = ("fault", "weak-fault", "fault-too-short")
+
 
 class Case(NamedTuple):
     """A scenario without a nemesis, and with its seed. `numbers` are those that its checks have in the trial.
 
-    The teacher has written the faults of a case that `is_scripted`, and so expects every check to be decided."""
+    The teacher has written the faults of a case that `is_scripted`, and so expects the hosts to outlast them."""
 
     scenario: Scenario
     numbers: tuple[int, ...]
@@ -93,7 +97,8 @@ def play(trial: MountedTrial, seed: int) -> Answer:
     decided = {number: judged for outcome in outcomes for number, judged in outcome.checks.items()}
     checks = [decided.get(number, Judged(UNTESTED, last.verdict.reason)) for number in range(len(scenario.checks))]
     figures = {name: measure.value for name, measure in measures_of(last.verdict, last.case.scenario.checks).items()}
-    return Answer(checks, "", figures, last.run.meta.digest, len(last.run.records))
+    faults = sorted({fault.action for fault in hitting(last.run)})
+    return Answer(checks, "", figures, last.run.meta.digest, len(last.run.records), faults)
 
 
 def _error_of(run: Run, verdict: Verdict) -> str:
@@ -128,8 +133,15 @@ def _judged(case: Case, run: Run, whole: Verdict, result: CheckResult) -> Judged
         sentence = f"the check answered unknown: {sentence}"
     if verdict.outcome == "violated":
         return Judged(BROKEN, sentence)
-    if verdict.missing == "fault":
-        return Judged(UNTESTED, verdict.reason)
-    if case.is_scripted or verdict.could_not_start or _has_failed(finding):
+    if verdict.missing in _GAPS_OF_FAULTS:
+        # Hosts that send nothing give a fault nothing to hit.
+        return Judged(UNANSWERED if _ends_in_silence(run) else UNTESTED, verdict.reason)
+    if _has_failed(finding) or (case.is_scripted and (verdict.could_not_start or _ends_in_silence(run))):
         return Judged(BROKEN, f"the run has to show that it holds, but {sentence}")
-    return Judged(UNTESTED, sentence)
+    return Judged(UNANSWERED, sentence)
+
+
+def _ends_in_silence(run: Run) -> bool:
+    """Returns whether the clients have asked once more after all faults, and not one of them got an answer."""
+    outcomes = {operation.outcome for operation in run.operations if operation.mode == FINAL_MODE}
+    return bool(outcomes) and "ok" not in outcomes

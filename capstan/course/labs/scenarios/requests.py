@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 
 PAGE, TRACE, SCENARIO = "report.html", "trace.txt", "finding.yaml"
-OK, BROKEN, UNTESTED = "ok", "broken", "untested"
+OK, BROKEN, UNTESTED, UNANSWERED = "ok", "broken", "untested", "unanswered"
 MOST_MESSAGES = 20_000
 """The student's hosts may send so many in one run, times the lab's `effort`."""
 SEARCH_MESSAGES = 2_000
@@ -45,6 +45,8 @@ class Answer:
     figures: dict[str, float] = field(default_factory=dict)
     digest: str = ""
     steps: int = 0
+    faults: list[str] = field(default_factory=list)
+    """The kinds of faults that have hit."""
 
 
 @dataclass(frozen=True, slots=True)
