@@ -1,7 +1,8 @@
 """Finds the hand-ins that equal a reference or each other, except for names, comments and constants.
 
-Functions are compared by the shapes of their syntax trees, so their order and their files do not matter. The functions
-that a student was given do not count.
+The statements of functions are compared by the shapes of their syntax trees, so the order of the functions and their
+files do not matter. One statement alone, such as `a.b = c`, is in every program. So a statement counts as equal only if
+the statement before it is equal too. The statements that a student was given do not count.
 """
 
 import ast
@@ -10,6 +11,7 @@ import warnings
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
+from itertools import pairwise
 from typing import NamedTuple
 
 from capstan.course.labs.definition import Lab, load_lab, shipped_folders
@@ -19,13 +21,14 @@ from cluster.base.wording import first_few
 
 LEAST_SHARE = 0.8
 """A file gets a remark if so much of it is equal, so that a changed line or an added function does not hide a copy."""
-LEAST_NODES = 70
-"""A file with fewer nodes of its own, which is about seven lines, can be equal by chance."""
+LEAST_NODES = 60
+"""A file with fewer nodes of its own, which is about six lines, can be equal by chance."""
 _MOST_NAMED = 3
 _Function = ast.FunctionDef | ast.AsyncFunctionDef
+_Statement = ast.stmt | ast.ExceptHandler | ast.match_case
 
 Shapes = Mapping[bytes, int]
-"""Maps the digest of a function's shape to the number of its nodes."""
+"""Maps the digest of a statement's shape and its predecessor's to the number of the statement's nodes."""
 
 
 class _Likeness(NamedTuple):
@@ -140,8 +143,12 @@ def _shapes_in(text: str) -> Shapes:
             module = ast.parse(text)
     except SyntaxError, ValueError, RecursionError, MemoryError:  # its grade says that it does not import
         return {}
-    shapes = (list(_shape(function)) for function in _functions(module))
-    return {hashlib.sha256(" ".join(shape).encode()).digest(): len(shape) for shape in shapes}
+    found: dict[bytes, int] = {}
+    for function in _functions(module):
+        shapes = [list(_shape(statement)) for statement in _statements(function)]
+        for before, shape in pairwise([["def"], *shapes]):
+            found[hashlib.sha256(" ".join([*before, ";", *shape]).encode()).digest()] = len(shape)
+    return found
 
 
 def _functions(module: ast.Module) -> Iterator[_Function]:
@@ -154,9 +161,24 @@ def _functions(module: ast.Module) -> Iterator[_Function]:
             waiting += ast.iter_child_nodes(node)
 
 
-def _shape(function: _Function) -> Iterator[str]:
-    """Yields a word for each node of the body. A constant may have been given a name, so both have the same word."""
-    waiting: list[ast.AST] = [each for each in function.body if _matters(each)]
+def _statements(function: _Function) -> Iterator[ast.AST]:
+    """Yields the statements of a function at any depth, in the order of their lines."""
+    waiting = _inner_statements(function)[::-1]
+    while waiting:
+        statement = waiting.pop()
+        yield statement
+        waiting += reversed(_inner_statements(statement))
+
+
+def _inner_statements(node: ast.AST) -> list[ast.AST]:
+    return [child for child in ast.iter_child_nodes(node) if isinstance(child, _Statement) and _matters(child)]
+
+
+def _shape(statement: ast.AST) -> Iterator[str]:
+    """Yields a word for each node of a statement, without the statements inside it.
+
+    A constant may have been given a name, so both have the same word."""
+    waiting = [statement]
     while waiting:
         node = waiting.pop()
         if isinstance(node, ast.AnnAssign) and node.value is not None:
@@ -164,7 +186,9 @@ def _shape(function: _Function) -> Iterator[str]:
         if _is_leaf(node):
             yield "leaf"
             continue
-        children = [each for each in ast.iter_child_nodes(node) if _matters(each)]
+        children = [
+            child for child in ast.iter_child_nodes(node) if not isinstance(child, _Statement | ast.expr_context)
+        ]
         yield f"{type(node).__name__}/{len(children)}"
         waiting += children
 
@@ -178,7 +202,7 @@ def _is_leaf(node: ast.AST) -> bool:
 def _matters(node: ast.AST) -> bool:
     """Returns False for what is only a comment in another form: a docstring, a `pass` or a `print`."""
     if not isinstance(node, ast.Expr):
-        return not isinstance(node, ast.Pass | ast.expr_context)
+        return not isinstance(node, ast.Pass)
     value = node.value
     is_print = isinstance(value, ast.Call) and isinstance(value.func, ast.Name) and value.func.id == "print"
     return not is_print and not isinstance(value, ast.Constant)

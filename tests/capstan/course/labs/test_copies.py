@@ -14,6 +14,21 @@ pytestmark = pytest.mark.slow
 
 HERE = Path(__file__).parent
 EXCEPT = ", except for names, comments and constants"
+SERVER = """\
+async def run(host):
+    data = json.loads(host.disk.read("data") or "{}")
+    while True:
+        m = await host.receive("read", "write", "cas")
+        if host.name != "server-0":
+            m.reply({"type": "fail", "error": "not the primary"})
+            continue
+        key, value = m.body["key"], m.body.get("value")
+        result = data.get(key) if m.kind == "read" else m.kind == "write" or data.get(key) == value[0]
+        if m.kind != "read" and result:
+            data[key] = value if m.kind == "write" else value[1]
+            await host.disk.replace("data", json.dumps(data).encode())
+        m.reply({"type": "ok", "value": result})
+"""
 
 
 def reference(lab, file):
@@ -45,6 +60,15 @@ def test_padding_does_not_hide_a_copy():
     assert remarks("12", {"kv.py": own}, {"kv.py": own + padding}) == [
         [f"kv.py equals the code of B{EXCEPT}"],
         [f"it contains most of a file of A{EXCEPT}"],
+    ]
+
+
+@pytest.mark.fast
+def test_one_changed_expression_does_not_hide_the_copy_of_a_single_function():
+    changed = SERVER.replace("json.dumps(data).encode()", 'bytes(json.dumps(data), "utf-8")')
+    assert remarks("1", {"server.py": SERVER}, {"server.py": changed}) == [
+        [f"82 % of server.py equals the code of B{EXCEPT}"],
+        [f"82 % of server.py equals the code of A{EXCEPT}"],
     ]
 
 
