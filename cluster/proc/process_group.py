@@ -6,24 +6,38 @@ import signal
 import subprocess
 import sys
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 from cluster.base.errors import UsageError
 from cluster.supervisor.containers.strays import MARK, end_strays_of_cluster
 from cluster.supervisor.os_process import descendants, die_with, is_alive
+
+if TYPE_CHECKING:
+    from cluster.proc.sandbox.jail import Jail
 
 MAX_FILE_BYTES = 256 << 20
 TAIL_LINES, TAIL_WIDTH = 30, 300
 
 
 class ProcessGroup:
-    """Its output is appended to `log`; with `pipes` only stderr. No two that run at a time have the same log."""
+    """Its output is appended to `log`; with `pipes` only stderr. No two that run at a time have the same log.
+
+    A program in a `jail` has only the variables of `env`, and any other has this process's too."""
 
     def __init__(
-        self, argv: Sequence[str], log: Path, env: Mapping[str, str], *, cwd: Path | None = None, pipes: bool = False
+        self,
+        argv: Sequence[str],
+        log: Path,
+        env: Mapping[str, str],
+        *,
+        cwd: Path | None = None,
+        pipes: bool = False,
+        jail: Jail | None = None,
     ) -> None:
         self._mark, self._is_killed = log.absolute(), False
+        self._cleanup = ExitStack()
         parent, limit = os.getpid(), MAX_FILE_BYTES
 
         def prepare() -> None:
@@ -33,18 +47,19 @@ class ProcessGroup:
             resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 
         with log.open("ab") as file:
+            options: dict[str, Any] = {
+                "bufsize": 0,
+                "stdin": subprocess.PIPE if pipes else subprocess.DEVNULL,
+                "stdout": subprocess.PIPE if pipes else file,
+                "stderr": file,
+                "env": {**({} if jail else os.environ), **env, MARK: f"{self._mark}/"},
+                "preexec_fn": prepare,
+            }
             try:
-                self.leader = subprocess.Popen(
-                    argv,
-                    bufsize=0,
-                    stdin=subprocess.PIPE if pipes else subprocess.DEVNULL,
-                    stdout=subprocess.PIPE if pipes else file,
-                    stderr=file,
-                    cwd=cwd,
-                    env={**os.environ, **env, MARK: f"{self._mark}/"},
-                    start_new_session=True,
-                    preexec_fn=prepare,
-                )
+                if jail:
+                    self.leader = jail.start(argv, self._cleanup, cwd=cwd or Path("/"), **options)
+                else:
+                    self.leader = subprocess.Popen(argv, cwd=cwd, start_new_session=True, **options)
             except OSError as error:
                 remedy = "name a program; a script needs `chmod +x` and a first line such as #!/usr/bin/env python3"
                 raise UsageError(f"cannot be started: {error.strerror}", place=argv[0], remedy=remedy) from None
@@ -79,7 +94,7 @@ class ProcessGroup:
     def kill(self) -> None:
         if not self._is_killed:
             self._is_killed = True
-            with self.leader:  # closes the pipes, and waits
+            with self._cleanup, self.leader:  # closes the pipes, and waits
                 self.signal(signal.SIGKILL)
                 end_strays_of_cluster(self._mark)
 

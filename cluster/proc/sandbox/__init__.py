@@ -8,6 +8,7 @@
     machine_root  the root of a built-in image: the machine's system folders, which it cannot change
     identity      lets a program that seems to be root change its user
     landlock      confines a process without namespaces to what it was given, and `confined_calls` does the rest
+    jail          confines a student's program in either way, and `refused_calls` takes its network away
     support       says whether this machine allows all that
 
 Every user namespace here maps exactly one id, that of the user who runs the cluster. The outer one owns the mounts. The

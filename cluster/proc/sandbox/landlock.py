@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from cluster.proc.platform import IS_LINUX
 from cluster.proc.sandbox import kernel
-from cluster.proc.sandbox.spec import CAPABILITIES, DEVICES, Confinement, is_within
+from cluster.proc.sandbox.spec import CAPABILITIES, DEVICES, SYSTEM, Confinement, is_within
 from cluster.proc.syscalls import libc, syscall
 
 _CREATE_RULESET, _ADD_RULE, _RESTRICT_SELF = 444, 445, 446
@@ -23,6 +23,8 @@ _OF_FILES = _EXECUTE | _WRITE_FILE | _READ_FILE | _TRUNCATE
 _OF_CONTAINERS = sum(1 << number for number in CAPABILITIES.values())
 _LEAST_ABI = 2
 """The first version forbids every move of a file into another folder."""
+_SCOPES_ABI, _SCOPE_SOCKETS, _SCOPE_SIGNALS = 6, 1, 2
+_ABOUT_THE_MACHINE = ("/sys", "/proc/cpuinfo", "/proc/meminfo", "/proc/stat", "/proc/sys/vm")
 
 
 class _Rule(NamedTuple):
@@ -51,6 +53,28 @@ def make_rules(given: Confinement, terminal: int) -> list[int]:
     if given.secrets:
         rule_sets.append(os.dup(_all_but(tuple(given.secrets), os.stat("/etc").st_mtime_ns).fileno()))
     return rule_sets
+
+
+def cannot_isolate() -> str:
+    """Returns why `isolating_rules` cannot be used here, or "" if they can."""
+    return "" if _version() >= _SCOPES_ABI else "the kernel has no Landlock, or that of a Linux before 6.12"
+
+
+def isolating_rules(shown: Collection[str], hidden: Collection[str], writable: Collection[str]) -> int:
+    """Returns a rule set for the calling process, which then signals only its descendants and sees no other in /proc.
+
+    The arguments are those of a `Jail`. A rule names a file that exists, so no descendant reads its own /proc/self."""
+    own = [path for path in shown if not os.path.islink(path)]  # Landlock follows links by itself
+    system = {os.path.realpath(path) for path in SYSTEM if os.path.exists(path)}
+    readable = [part for path in (*system, *own) for part in _without(path, hidden)]
+    devices = [f"/dev/{name}" for name in DEVICES if name != "tty"]
+    rules = [
+        *_rules((*readable, *_ABOUT_THE_MACHINE, "/proc/self"), _READ),
+        # Python lists a folder to import from it, also one that has something hidden. That shows only names.
+        *_rules(filter(os.path.isdir, own), _READ_DIR),
+        *_rules((*writable, *devices, "/proc/self/fd/2"), _handled() & ~_MAKE_DEVICE),
+    ]
+    return _rule_set(_handled(), (), rules, scopes=_SCOPE_SOCKETS | _SCOPE_SIGNALS)
 
 
 def confine(rules: Iterable[int]) -> None:
@@ -83,9 +107,10 @@ def _all_but(secrets: tuple[str, ...], changed: int) -> FileIO:
     return FileIO(_rule_set(_READ_FILE | _MOVE, (), _rules(parts, _READ_FILE | _MOVE)))
 
 
-def _rule_set(handled: int, kept: Iterable[_Rule], spent: Iterable[_Rule]) -> int:
+def _rule_set(handled: int, kept: Iterable[_Rule], spent: Iterable[_Rule], scopes: int = 0) -> int:
     """Closes the files of the rules `spent`."""
-    rule_set = syscall(_CREATE_RULESET, struct.pack("Q", handled), 8, 0)
+    attributes = struct.pack("3Q", handled, 0, scopes)  # an older kernel accepts the fields that it lacks if they are 0
+    rule_set = syscall(_CREATE_RULESET, attributes, len(attributes), 0)
     # A rule fails for what has no place in the file system, such as a pipe. Then nothing is allowed by it.
     for rule in kept:
         libc.syscall(_ADD_RULE, rule_set, _PATH_BENEATH, rule.packed, 0)
