@@ -31,14 +31,16 @@ from capstan.cli.course.lab_options import (
 )
 from capstan.cli.course.lab_pack import pack_command
 from capstan.cli.course.lab_run import run_command, split_words
+from capstan.cli.course.lab_terms import named_terms, require_outside, terms_options
 from capstan.cli.course.lab_up import up_command
 from capstan.cli.course.lab_verify import verify_command
 from capstan.cli.output import render_table
 from capstan.course.labs import explain, handout, results
-from capstan.course.labs.autograder import autograder_zip, grader_zip, is_autograder
+from capstan.course.labs.autograder import autograder_zip, grader_zip, is_autograder, settings_advice
 from capstan.course.labs.definition import Lab, is_source, load_lab, shipped_folders, shipped_lab
 from capstan.course.labs.handins import exports
 from capstan.course.labs.process.parallel import usable_cores
+from capstan.course.labs.rubrics import LABS_OWN
 from capstan.course.labs.scenarios import marks, new_lab
 from capstan.course.labs.submission import IDENTITY, Submission, grade_submission, read_submission, submission_of
 from capstan.output.notices import warn_of_private_file
@@ -89,9 +91,8 @@ def start_command(
     lab, own = checked_lab(name), _earlier_work(earlier) if earlier else None
     folder = folder or _usual_folder(lab)
     if started := handout.started_in(folder, lab):
-        student, rubric = student or started.student, rubric or started.rubric
+        student, rubric = student or started.student, rubric or started.terms.rubric
     lab = replace(lab, rubric=rubric or lab.rubric)
-    lab_options.require_rubric(lab, rubric)
     student = student or (own.student if own and not own.anonymous else getpass.getuser())
     carried, ours_before = (own.files, own.ours) if own else ({}, ())
     files = handout.start(lab, student, folder, earlier=carried, ours=ours, _ours_before=ours_before)
@@ -163,6 +164,7 @@ def _earlier_work(folder: Path) -> Submission:
 @click.option("--order", metavar="STEPS", help="Play this order of the search alone, and write its trace and its page.")
 @junit_option
 @click.option("--classroom50", type=OUTPUT, help="Write the result.json of Classroom 50.")
+@terms_options
 @click.option("--jobs", type=click.IntRange(1, 256), help="Play so many seeds at a time; by default one a core.")
 def check_command(
     folder: Path,
@@ -178,6 +180,9 @@ def check_command(
     order: str | None = None,
     chosen: Sequence[str] = (),
     jobs: int | None = None,
+    rubric: str | None = None,
+    rubric_version: int | None = None,
+    lab_version: int | None = None,
 ) -> int:
     """Judge a solution under the public seeds. Exit status: 0 full points, 1 fewer, 2 it could not be judged."""
     alone = seed is not None or order is not None
@@ -186,7 +191,11 @@ def check_command(
         raise UsageError(f"{problem}; --seeds, --search, --junit and --classroom50 go without them")
     if seed is not None and order is not None:
         raise UsageError("give --seed or --order, not both")
+    if alone and (rubric or rubric_version or lab_version):
+        raise UsageError("one run has no mark", remedy="leave out --rubric, --rubric-version and --lab-version")
     identity = results.classroom_identity(os.environ) if classroom50 else {}
+    if classroom50 and not name:
+        raise UsageError(f"a student can change the lab in {IDENTITY}", place="--classroom50", remedy="give --lab")
     folder = _checked_path(folder, name)
     hand_in = exports.one_hand_in(folder)
     submission = submission_of(hand_in, checked_lab(name) if name else None)
@@ -196,18 +205,23 @@ def check_command(
     if not (name or submission.lab):
         remedy = f"name a folder that `{program()} lab start` made, or give --lab"
         raise UsageError(f"no {IDENTITY} names a lab", place=str(folder), remedy=remedy)
-    lab, student = (
-        checked_lab(name or submission.lab_address()),
-        student or identity.get("owner") or submission.student,
-    )
+    lab = checked_lab(name or submission.lab_address())
     require_results([junit, classroom50], [folder, lab.folder])
     submission = replace(submission if name else submission_of(hand_in, lab), chosen=_parameters(lab, chosen))
+    if classroom50:
+        require_outside(lab, [folder])
+        owner = student or identity["owner"]
+        submission, student = submission.assigned(owner, [owner])
+    else:
+        submission, student = replace(submission, owner=student), student or submission.student
     if alone:
         return lab_replay.replay(lab, submission, student, lab_replay.Replay(seed or 0, rule, order, show))
     if search and not lab.search:
         raise UsageError(f"lab {lab.name} has no search", place="--search")
     public, jobs = range(seeds or lab.public), jobs or len(usable_cores())
-    grade = grade_submission(lab, submission, student, public, hidden=False, search=search, jobs=jobs)
+    # A student's own check follows the folder's handout. A platform's check gives a mark, so it does not.
+    terms = named_terms(lab, rubric, rubric_version, lab_version, LABS_OWN if classroom50 else submission.terms)
+    grade = grade_submission(lab, submission, student, public, hidden=False, search=search, terms=terms, jobs=jobs)
     click.echo(explain.grade_text(grade, str(folder), EXPLAINED))
     if junit:
         replace_file(junit, results.junit([grade]).encode())
@@ -234,7 +248,7 @@ def _parameters(lab: Lab, pairs: Sequence[str]) -> dict[str, object]:
 @run_option
 @build_option
 @click.option("--install", "packages", metavar="PACKAGE", multiple=True, help="With --challenge: install it with apt.")
-@rubric_option
+@terms_options
 def gradescope_command(
     name: str,
     file: Path | None,
@@ -244,6 +258,8 @@ def gradescope_command(
     build: str = "",
     packages: Sequence[str] = (),
     rubric: str | None = None,
+    rubric_version: int | None = None,
+    lab_version: int | None = None,
 ) -> None:
     """Write the zip that Gradescope builds its autograder from, by default autograder.zip.
 
@@ -256,6 +272,8 @@ def gradescope_command(
         raise UsageError("--run, --build and --install go with --challenge")
     if challenge and rubric:
         raise UsageError("--rubric goes with a lab", remedy="a challenge has its own bars, so leave it out")
+    if challenge and (rubric_version or lab_version):
+        raise UsageError("--rubric-version and --lab-version go with a lab", remedy="leave them out with --challenge")
     if file is None:
         file = Path("autograder.zip")
         require_room(Path(), {file.name: is_autograder}, "")
@@ -264,11 +282,12 @@ def gradescope_command(
         data = _challenge_zip(challenge, key, start, build, packages)
     else:
         lab = teachers_lab(name)
-        lab_options.require_rubric(lab, rubric)
         require_results([file], [lab.folder])
-        data = autograder_zip(lab, key, rubric or "")
+        data = autograder_zip(lab, key, named_terms(lab, rubric, rubric_version, lab_version, LABS_OWN))
     replace_file(file, data, 0o600)
     click.echo(f"{file} holds your key{' and the references' * (not challenge)}: upload it, and give it to no student")
+    if not challenge:
+        click.echo(settings_advice(lab))
 
 
 def _challenge_zip(challenge: str, key: bytes, start: str, build: str, packages: Sequence[str]) -> bytes:

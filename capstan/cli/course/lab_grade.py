@@ -24,31 +24,34 @@ from capstan.cli.course.lab_options import (
     build_option,
     challenge_option,
     checked_lab,
+    isolation_for,
     junit_option,
     key_option,
     lab_option,
     require_results,
-    require_rubric,
-    rubric_option,
     run_option,
-    student_option,
+    unconfined_option,
 )
 from capstan.cli.course.lab_run import split_words, wrapper_words
+from capstan.cli.course.lab_terms import named_terms, require_outside, terms_options
 from capstan.course.labs import explain, grading, results
-from capstan.course.labs.definition import Lab, shipped_folders, shipped_lab
+from capstan.course.labs.definition import COURSE, Lab, shipped_folders, shipped_lab
 from capstan.course.labs.handins import exports
 from capstan.course.labs.handins.exports import HandIn
 from capstan.course.labs.handins.roster import Roster, parse_roster
-from capstan.course.labs.handins.students import Judge, Row, compare, grade_class, require_matches, rows_of
+from capstan.course.labs.handins.students import Judge, Row, compare, grade_class, renamed, require_matches, rows_of
 from capstan.course.labs.handins.upload import Upload
-from capstan.course.labs.rubrics import POINTS
-from capstan.course.labs.submission import Submission, submission_of
+from capstan.course.labs.process.client import one_line
+from capstan.course.labs.rubrics import LABS_OWN, SAFETY, Terms
+from capstan.course.labs.scenarios.safety import has_hidden_safety, public_safety_rules
+from capstan.course.labs.submission import IDENTITY, Submission, submission_of
 from capstan.course.maelstrom.challenges import CHALLENGES
 from capstan.course.maelstrom.grading import lab_of
 from cluster.base.documents import encoding
 from cluster.base.documents.reader import read_text
 from cluster.base.errors import UsageError
 from cluster.base.files.durable import replace_file
+from cluster.base.wording import first_few
 
 NEW = click.Path(path_type=Path)
 _ROSTER_BYTES = 16 << 20
@@ -63,24 +66,28 @@ _WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 @challenge_option
 @run_option
 @build_option
-@student_option
+@click.option("--student", "members", multiple=True, help="The author of the one hand-in; repeat it for a team.")
 @click.option("--roster", type=INPUT, help="A CSV file of the class, such as the gradebook of Canvas or Moodle.")
 @click.option("--wrap", default="", metavar="CMD", help="Start solutions with it, in a container or another account.")
+@unconfined_option
 @click.option("--csv", "table", type=OUTPUT, help="Write a table of the class.")
 @junit_option
 @click.option("--gradescope", type=OUTPUT, help="Write the results.json of one folder.")
 @click.option("--again", type=INPUT, help="An earlier --csv: say whose points have changed.")
-@rubric_option
+@terms_options
 @click.option("--upload", type=NEW, help="Make this folder, with the roster's marks and the feedback to upload.")
 @click.option("--column", default="", metavar="TITLE", help="With --upload: the roster's column for the marks.")
 @click.option("--out-of", type=float, metavar="POINTS", help="With --upload: the mark for full points.")
 @click.option("--trust-export", is_flag=True, help="With --upload: go on if a folder names another student.")
+@click.option(
+    "--trust-names", is_flag=True, help="With --roster: draw the parameters from the name that a hand-in states."
+)
 @click.option("--jobs", type=click.IntRange(1, 256), help="Grade so many hand-ins at a time; by default one a core.")
 def grade_command(
     folders: Sequence[Path],
     key: bytes,
     name: str,
-    student: str,
+    members: Sequence[str],
     wrap: str,
     table: Path | None,
     junit: Path | None,
@@ -96,6 +103,10 @@ def grade_command(
     trust_export: bool = False,
     jobs: int | None = None,
     out_of: float | None = None,
+    unconfined: bool = False,
+    rubric_version: int | None = None,
+    lab_version: int | None = None,
+    trust_names: bool = False,
 ) -> int:
     """Grade solutions under hidden seeds, drawn from the key and each student's name.
 
@@ -108,6 +119,9 @@ def grade_command(
         raise UsageError("--run and --build go with --challenge, and --lab goes without it")
     if challenge and (rubric or jobs):
         raise UsageError("--rubric and --jobs are for labs", remedy="leave them out with --challenge")
+    if challenge and (rubric_version or lab_version):
+        raise UsageError("--rubric-version and --lab-version are for labs", remedy="leave them out with --challenge")
+    _require_names(members, roster, trust_names=trust_names)
     if not roster if upload else column or trust_export:
         raise UsageError("--upload goes with --roster, and --column and --trust-export go with both")
     _require_scale(out_of, upload)
@@ -115,29 +129,33 @@ def grade_command(
     command, builder = split_words(start, "--run"), split_words(build, "--build")
     earlier = results.EarlierTable(read_text(again), str(again)) if again else None
     listed = parse_roster(_roster_text(roster), str(roster)) if roster else None
-    hand_ins = _hand_ins(folders, alone=bool(student or gradescope), roster=listed)
+    hand_ins = _hand_ins(folders, alone=bool(members or gradescope), roster=listed)
     if challenge:
         lab = lab_of(CHALLENGES[challenge])
+    elif name:
+        lab = checked_lab(name)
+        require_outside(lab, folders)
     else:
-        lab = checked_lab(name) if name else _common_lab([submission_of(hand_in, None) for hand_in in hand_ins])
+        submissions = [submission_of(hand_in, None) for hand_in in hand_ins]
+        lab = _common_lab(submissions, is_for_platform=bool(upload or gradescope))
     _require_whole(lab)
     if not challenge:
         require_results([table, junit, gradescope], [lab.folder])
-    require_rubric(lab, rubric)
-    rows = rows_of(lab, hand_ins, listed, student)
+    terms = named_terms(lab, rubric, rubric_version, lab_version, LABS_OWN)
+    rows = rows_of(lab, hand_ins, listed, members, trusts_names=trust_names)
     if listed:
         require_matches(rows, listed, trusts_export=trust_export or not upload)
     way_back = _prepare_upload(upload, lab, listed, column, out_of) if upload and listed else None
 
+    isolation = isolation_for(wrapper, unconfined, [*folders, lab.folder, roster, again, table, upload])
     judging: AbstractContextManager[Judge]
     if challenge:
-        judging = nullcontext(ChallengeJudge(CHALLENGES[challenge], key, command, wrapper, builder))
+        judging = nullcontext(ChallengeJudge(CHALLENGES[challenge], key, command, isolation, builder))
     else:
         compare(lab, rows, listed)
-        _warn_of_rubrics(lab, rows, rubric)
-        judging = lab_judge(lab, key, wrapper, rubric or "", jobs, len(hand_ins))
-    remedy = f"unless `{wrap}` takes them away" if wrap else "--wrap CMD starts them in a container or another account"
-    click.echo(f"Solutions run with your rights, this is no sandbox; {remedy}.", err=True)
+        _warn_of_rubric(lab, terms)
+        _warn_of_names(lab, rows, listed, members)
+        judging = lab_judge(lab, key, isolation, terms, jobs, len(hand_ins))
     with judging as judge:
         grades = []
         for row, grade in zip(rows, grade_class(lab, rows, judge, has_roster=bool(listed)), strict=True):
@@ -177,13 +195,32 @@ def _prepare_upload(folder: Path, lab: Lab, roster: Roster, column: str, out_of:
     return upload
 
 
-def _warn_of_rubrics(lab: Lab, rows: Sequence[Row], chosen: str | None) -> None:
-    """A student can change the rubric in their student.yaml, which then differs from that of the others."""
-    submissions = [row.submission for row in rows if row.submission and row.submission.files]
-    rubrics = {each.rubric or lab.rubric for each in submissions}
-    if not chosen and len(rubrics | ({lab.rubric} - {POINTS})) > 1:
-        remedy = "each keeps its own, unless you give --rubric"
-        click.echo(f"The hand-ins were started under different rubrics; {remedy}.", err=True)
+def _require_names(members: Sequence[str], roster: Path | None, *, trust_names: bool) -> None:
+    if any(not member or member != one_line(member, 200) for member in members):
+        raise UsageError("not a name", place="--student", remedy="one line of at most 200 characters")
+    if trust_names and not roster:
+        raise UsageError("--trust-names goes with --roster")
+
+
+def _warn_of_rubric(lab: Lab, terms: Terms) -> None:
+    """Warns if the rubric cannot limit any mark, since a teacher's `own` checks do not say what they judge."""
+    if (terms.rubric or lab.rubric) != SAFETY or not lab.scenarios or lab.folder.parent == COURSE:
+        return
+    if not public_safety_rules(lab) and not has_hidden_safety(lab):
+        remedy = "To make a check one of safety, write its points as {points: 20, safety: true}."
+        click.echo(f"No check of lab {lab.name} is one of safety, so the points add up. {remedy}", err=True)
+
+
+def _warn_of_names(lab: Lab, rows: Sequence[Row], roster: Roster | None, members: Sequence[str]) -> None:
+    if not roster and not members:
+        click.echo(f"Without --roster or --student, each hand-in is graded as the student in its {IDENTITY}.", err=True)
+    elif roster and (lab.parameters or lab.questions) and (others := renamed(rows)):
+        names = first_few([row.label(roster) for row in others], 5, " and ")
+        click.echo(
+            f"These folders do not state their student's login, and have to fit its parameters: {names}. "
+            "With --trust-names, each keeps the parameters with which it was started.",
+            err=True,
+        )
 
 
 def _with_changes(grade: grading.Grade, earlier: results.EarlierTable | None) -> grading.Grade:
@@ -243,9 +280,14 @@ def _students_in(only: HandIn, roster: Roster | None) -> list[HandIn]:
     return parts if len(named) > 1 or len(listed) > 1 else [only]
 
 
-def _common_lab(submissions: Sequence[Submission]) -> Lab:
-    """Returns the shipped lab that the hand-ins name. A hand-in must not bring the lab that it is graded by."""
-    names = {submission.lab for submission in submissions if submission.lab}
+def _common_lab(submissions: Sequence[Submission], *, is_for_platform: bool) -> Lab:
+    """Returns the shipped lab that all hand-ins name. A hand-in must not bring the lab that it is graded by.
+
+    A platform shows a mark without the lab's name, so nobody would see that a lone hand-in named an easier one."""
+    stated = [submission.lab for submission in submissions if submission.lab]
+    if is_for_platform and len(stated) == 1:
+        raise UsageError("one hand-in alone must not choose the lab for a platform's mark", remedy="give --lab")
+    names = set(stated)
     if len(names) != 1 or not names <= {folder.name for folder in shipped_folders()}:
         problem = submissions[0].error if len(submissions) == 1 else ""
         raise UsageError(problem or "the folders do not name one shipped lab", remedy="give --lab")

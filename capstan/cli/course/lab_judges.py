@@ -13,8 +13,10 @@ from capstan.course.labs.grading import Grade, hidden_seeds, ungraded
 from capstan.course.labs.handins.exports import HandIn
 from capstan.course.labs.handins.students import Judge
 from capstan.course.labs.handins.tree import written
+from capstan.course.labs.isolation import Isolation
 from capstan.course.labs.process.client import one_line
 from capstan.course.labs.process.parallel import become_worker, usable_cores
+from capstan.course.labs.rubrics import Terms
 from capstan.course.labs.submission import Submission, grade_submission
 from capstan.course.maelstrom.challenges import Challenge
 from capstan.course.maelstrom.grading import grade_challenge, lab_of
@@ -22,13 +24,15 @@ from cluster.base.errors import UsageError
 
 
 @contextmanager
-def lab_judge(lab: Lab, key: bytes, wrap: Sequence[str], rubric: str, jobs: int | None, count: int) -> Iterator[Judge]:
+def lab_judge(
+    lab: Lab, key: bytes, isolation: Isolation, terms: Terms, jobs: int | None, count: int
+) -> Iterator[Judge]:
     """Yields a judge for `count` hand-ins, which grades `jobs` of them at a time, or by default one for each core."""
     jobs = min(jobs or len(usable_cores()), count)
 
     def work_for(submission: Submission, student: str) -> Callable[[], Grade]:
-        seeds = hidden_seeds(lab, key, student)
-        return partial(grade_submission, lab, submission, student, seeds, hidden=True, wrap=wrap, rubric=rubric)
+        seeds = hidden_seeds(lab, key, submission.owner or student)
+        return partial(grade_submission, lab, submission, student, seeds, hidden=True, isolation=isolation, terms=terms)
 
     if jobs <= 1:
         yield lambda _, submission, student: work_for(submission, student)
@@ -59,16 +63,18 @@ class ChallengeJudge:
     challenge: Challenge
     key: bytes
     command: Sequence[str]
-    wrap: Sequence[str]
+    isolation: Isolation
     build: Sequence[str]
 
     def __call__(self, hand_in: HandIn, submission: Submission, student: str) -> Callable[[], Grade]:
-        return partial(self._grade, hand_in, student)
+        return partial(self._grade, hand_in, submission.owner or student)
 
     def _grade(self, hand_in: HandIn, student: str) -> Grade:
         try:
             with written(hand_in.opened()) as folder:
-                grade = grade_challenge(self.challenge, folder, student, self.key, self.command, self.wrap, self.build)
+                grade = grade_challenge(
+                    self.challenge, folder, student, self.key, self.command, self.isolation, self.build
+                )
         except UsageError as error:
             grade = ungraded(lab_of(self.challenge), student, str(error))
         grade.folder = one_line(hand_in.place, 4096)

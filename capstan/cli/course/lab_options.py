@@ -1,5 +1,6 @@
 """The options and checks that several `lab` commands share."""
 
+import shlex
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
@@ -7,14 +8,15 @@ import click
 
 from capstan.course.labs.autograder import is_autograder
 from capstan.course.labs.definition import Lab, find_lab
+from capstan.course.labs.isolation import Isolation
 from capstan.course.labs.process.client import one_line
 from capstan.course.labs.rubrics import RUBRICS
-from capstan.course.labs.scenarios import preparing
 from capstan.course.labs.submission import IDENTITY
 from capstan.course.labs.trials.registry import validate
 from capstan.course.maelstrom.challenges import CHALLENGES
 from cluster.base.errors import UsageError
 from cluster.base.files.overwriting import begins_with, files_below, require_replaceable
+from cluster.proc.sandbox import jail
 
 KEY_BYTES = 16
 _KEY_FILE = "capstan.lab.key"
@@ -64,7 +66,7 @@ key_option = click.option(
 )
 junit_option = click.option("--junit", type=OUTPUT, help="Write JUnit XML.")
 rubric_option = click.option(
-    "--rubric", type=click.Choice(RUBRICS), help="With safety, a lost write or a wrong answer leaves 30 % at most."
+    "--rubric", type=click.Choice(RUBRICS), help="Under safety, the default, a wrong answer leaves 30 % at most."
 )
 challenge_option = click.option(
     "--challenge", type=click.Choice(list(CHALLENGES)), help="Grade programs in any language on this challenge."
@@ -75,6 +77,30 @@ run_option = click.option(
 build_option = click.option(
     "--build", default="", metavar="CMD", help="With --challenge: run it once in each hand-in first."
 )
+unconfined_option = click.option(
+    "--unconfined",
+    is_flag=True,
+    envvar="CAPSTAN_UNCONFINED",
+    help="Run hand-ins with your rights, your files and your network.",
+)
+
+
+def isolation_for(wrap: Sequence[str], unconfined: bool, private: Sequence[Path | None]) -> Isolation:
+    """Returns the isolation of `grade`, which also hides the key. Prints whether hand-ins are confined.
+
+    Raises UsageError if this machine cannot confine them, and the teacher has chosen no other way."""
+    if wrap:
+        click.echo(f"Solutions run with your rights, unless `{shlex.join(wrap)}` takes them away.", err=True)
+    elif unconfined:
+        click.echo("Solutions run with your rights, so they can read your key and each other.", err=True)
+    elif why := jail.unavailable():
+        ways = "give --wrap CMD to start them in a container or another account, or --unconfined to trust them"
+        problem = f"hand-ins cannot be kept from your files and the network here, since {why}"
+        raise UsageError(problem, place="lab grade", remedy=f"{ways}; or {jail.remedy()}")
+    else:
+        click.echo("Solutions run confined, without your files and without a network.", err=True)
+    key = click.get_current_context().meta.get(_KEY_FILE)
+    return Isolation(tuple(wrap), unconfined, tuple(path.absolute() for path in (key, *private) if path))
 
 
 def checked_lab(name: str) -> Lab:
@@ -90,12 +116,6 @@ def teachers_lab(name: str) -> Lab:
         remedy = "teachers need the whole Capstan, and not the package for students"
         raise UsageError("has no folder reference", place=f"lab {lab.name}", remedy=remedy)
     return lab
-
-
-def require_rubric(lab: Lab, rubric: str | None) -> None:
-    """Raises UsageError if the rubric would make no difference, because the lab does not say what is unsafe."""
-    if lab.scenarios and rubric:
-        preparing.require_rubric(lab, rubric)
 
 
 def require_results(results: Sequence[Path | None], read: Sequence[Path | None] = ()) -> None:

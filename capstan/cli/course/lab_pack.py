@@ -8,7 +8,7 @@ from pathlib import Path
 
 import click
 
-from capstan.cli.course.lab_options import require_rubric, rubric_option, teachers_lab
+from capstan.cli.course.lab_options import rubric_option, teachers_lab
 from capstan.course.labs.definition import COURSE, shipped_folders
 from capstan.course.labs.package import students_wheel
 from cluster.base.errors import UsageError
@@ -29,8 +29,6 @@ def pack_command(names: Sequence[str], rubric: str | None, out: Path) -> None:
             remedy="make it first, or name another; the file's own name is fixed",
         )
     labs = [teachers_lab(name) for name in names or map(str, shipped_folders())]
-    for lab in labs:
-        require_rubric(lab, rubric)
     name, data = students_wheel(labs, rubric or "", int(f"{datetime.now(UTC):%Y%m%d%H%M%S}"))
     require_room(out, {name: zipfile.is_zipfile})  # its name has the second, so only a hasty repetition meets it
     replace_file(out / name, data, 0o644)

@@ -1,5 +1,6 @@
 """The zip from which Gradescope builds its grader: this very product, a lab or a challenge, and the teacher's key."""
 
+import math
 import shlex
 import zipfile
 from collections.abc import Mapping, Sequence
@@ -8,8 +9,15 @@ from pathlib import Path
 
 from capstan.course.labs.archives import files_below, zipped
 from capstan.course.labs.definition import COURSE, Lab, shipped_folders
+from capstan.course.labs.grading import cpu_seconds
+from capstan.course.labs.rubrics import VERSION, Terms
+from capstan.course.labs.scenarios import preparing
 from cluster.base.installation import LABS_IN_WHEEL, PACKAGES, ROOT
 
+_MOST_MINUTES = 40
+"""Gradescope's longest timeout. Source: its manual, "Troubleshooting"."""
+_HEADROOM = 2
+"""The timeout is so many times the CPU that a solution may use, since the grader computes too."""
 SETUP = """\
 #!/bin/bash
 set -eu
@@ -42,20 +50,46 @@ set -eu
 cd "${{AUTOGRADER:-/autograder}}"
 python="${{PYTHON:-/opt/capstan/bin/python}}"
 chmod go-rwx results
-student=$("$python" -c 'import json; print(json.load(open("submission_metadata.json"))["users"][0]["email"])')
-# Compilers keep their caches in HOME, and the account of the solutions cannot write to root's.
-"$python" source/product/launch.py lab grade submission {lab} --key source/key --student "$student" \\
-    --wrap "${{WRAP-env HOME=/home/solution setpriv --reuid solution --regid solution --clear-groups}}" \\
+# A team has several users, and its folder may have been started for any of them.
+emails=$("$python" -c 'import json
+for user in json.load(open("submission_metadata.json"))["users"]: print(user["email"])')
+students=()
+while IFS= read -r email; do students+=(--student "$email"); done <<<"$emails"
+# Docker forbids namespaces, and not every kernel has Landlock. Another account then keeps solutions from the key.
+# Compilers keep their caches in HOME, and that account cannot write to root's.
+wrap="env HOME=/home/solution setpriv --reuid solution --regid solution --clear-groups"
+can_confine='from cluster.proc.sandbox import jail; raise SystemExit(jail.unavailable() or 0)'
+if PYTHONPATH=source/product "$python" -c "$can_confine"; then wrap=; fi
+"$python" source/product/launch.py lab grade submission {lab} --key source/key "${{students[@]}}" \\
+    --wrap "${{WRAP-$wrap}}" \\
     --gradescope results/results.json || test -s results/results.json
 """
 
 
-def autograder_zip(lab: Lab, key: bytes, rubric: str = "") -> bytes:
+def autograder_zip(lab: Lab, key: bytes, terms: Terms) -> bytes:
+    preparing.require_portable(lab)
     labs = dict(files_below(lab.folder, f"lab/{lab.name}"))
     for folder in shipped_folders():
         labs.update(files_below(folder, f"product/{LABS_IN_WHEEL}/{folder.relative_to(COURSE)}"))
-    chosen = ["--rubric", rubric] if rubric else []
+    chosen = ["--rubric", terms.rubric] if terms.rubric else []
+    if terms.rubric_version != VERSION:
+        chosen += ["--rubric-version", str(terms.rubric_version)]
+    if terms.lab_version:
+        chosen += ["--lab-version", str(terms.lab_version)]
     return grader_zip(["--lab", f"source/lab/{lab.name}", *chosen], key, labs)
+
+
+def settings_advice(lab: Lab) -> str:
+    """Returns the settings under which a slow solution meets the lab's limits before it meets Gradescope's."""
+    seconds = cpu_seconds(lab.hidden * lab.cost, lab.search_cost)
+    minutes = 10 * math.ceil(_HEADROOM * seconds / 600)
+    advice = (
+        f"In the assignment's settings, choose at least 1 CPU, 3 GB and a timeout of {min(minutes, _MOST_MINUTES)} "
+        f"minutes. A solution may use {seconds} s of CPU, and Gradescope's timeout gives 0 points without feedback."
+    )
+    if seconds > 60 * _MOST_MINUTES:
+        advice += " Gradescope allows no longer timeout, so lower `hidden` or `search` in lab.yaml."
+    return advice
 
 
 def is_autograder(file: Path) -> bool:

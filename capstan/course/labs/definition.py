@@ -13,7 +13,7 @@ from typing import Any
 
 from capstan.course.labs import sealed
 from capstan.course.labs.mappings import build, parse_mapping
-from capstan.course.labs.rubrics import POINTS, RUBRICS
+from capstan.course.labs.rubrics import RUBRICS, SAFETY
 from capstan.course.labs.scenarios import fields as scenario_fields
 from capstan.course.labs.scenarios import handed_out
 from capstan.course.labs.scenarios.fields import ScenarioTrials
@@ -88,7 +88,7 @@ class Lab:
     builds_on: dict[str, str] = field(default_factory=dict)
     search: str = ""
     effort: int = 1
-    rubric: str = POINTS
+    rubric: str = SAFETY
     scenarios: ScenarioTrials | None = None
     """The trials, if they are scenarios."""
     kept: Kept = field(default_factory=Kept, compare=False, repr=False)
@@ -138,6 +138,11 @@ class Lab:
         """A parameter of one name is the same in all labs, so that a student can build on an earlier solution."""
         drawn = {name: Random(f"{student}/{name}").choice(choices) for name, choices in self.parameters.items()}
         return {**self.settings, **drawn}
+
+    def variants(self) -> list[dict[str, Any]]:
+        """Returns sets of parameters among which each parameter takes each of its values."""
+        first = self.parameters_of("")
+        return [first, *(first | {name: value} for name, values in self.parameters.items() for value in values)]
 
     def files(self, part: str, parameters: Mapping[str, Any]) -> dict[str, str]:
         """Of "skeleton" or "reference", with the parameters as the values of the constants of their names."""

@@ -6,15 +6,15 @@ import shutil
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import replace
 from pathlib import Path
 from string import Template
 
 from capstan.course.labs.definition import COURSE, OTHER_RULES, Lab
 from capstan.course.labs.grading import QUESTION_POINTS, own_seed
 from capstan.course.labs.ours import first_text
-from capstan.course.labs.rubrics import POINTS, SAFETY, SAFETY_RULES, UNSAFE_WAYS, VERSION, most_if_unsafe
+from capstan.course.labs.rubrics import SAFETY, SAFETY_RULES, UNSAFE_WAYS, Terms, most_if_unsafe
 from capstan.course.labs.scenarios import preparing
+from capstan.course.labs.scenarios.safety import has_hidden_safety, public_safety_rules
 from capstan.course.labs.submission import ANSWERS, FORMAT, IDENTITY, Submission, read_submission
 from capstan.course.labs.trials.registry import RULES
 from capstan.history.secrets.values import PRIVATE, Secrets
@@ -42,11 +42,11 @@ def start(
     earlier = earlier or {}
     noted = [name for name in _ours_before if name in earlier]
     if (earlier or ours) and (started := started_in(folder, lab)) and started.student == student:
-        lab = replace(lab, version=started.lab_version or lab.version)
-        plain = _files(lab, student, folder, {}, (), started.ours)
-        _add(folder, _files(lab, student, folder, earlier, ours, [*started.ours, *noted]), plain)
+        plain = _files(lab, started.terms, student, folder, {}, (), started.ours)
+        _add(folder, _files(lab, started.terms, student, folder, earlier, ours, [*started.ours, *noted]), plain)
     else:
-        write_folder(_files(lab, student, folder, earlier, ours, noted), folder)
+        terms = Terms(lab.rubric, lab_version=lab.version)
+        write_folder(_files(lab, terms, student, folder, earlier, ours, noted), folder)
     return lab.written(lab.parameters_of(student))
 
 
@@ -77,7 +77,13 @@ def _add(folder: Path, wanted: Mapping[str, str], plain: Mapping[str, str]) -> N
 
 
 def _files(
-    lab: Lab, student: str, folder: Path, earlier: Mapping[str, str], ours: Sequence[str], ours_before: Sequence[str]
+    lab: Lab,
+    terms: Terms,
+    student: str,
+    folder: Path,
+    earlier: Mapping[str, str],
+    ours: Sequence[str],
+    ours_before: Sequence[str],
 ) -> dict[str, str]:
     parameters = lab.parameters_of(student)
     skeleton = lab.files("skeleton", parameters)
@@ -88,13 +94,16 @@ def _files(
     address, author = (json.dumps(text, ensure_ascii=False) for text in (_address(lab, folder), student))
     noted = list(dict.fromkeys((*ours_before, *ours)))
     identity = f"{FIELD}: {FORMAT}\nlab: {address}\nstudent: {author}\n"
-    if lab.version > 1:
-        identity += f"lab_version: {lab.version}\n"
-    if lab.rubric != POINTS:
-        identity += f"rubric: {lab.rubric}\nrubric_version: {VERSION}\n"
+    if terms.lab_version not in (None, 1):
+        identity += f"lab_version: {terms.lab_version}\n"
+    if terms.rubric:
+        identity += f"rubric: {terms.rubric}\n"
+    if terms.rubric == SAFETY and terms.rubric_version > 1:
+        identity += f"rubric_version: {terms.rubric_version}\n"
     questions = "".join(f"\n# {text}\n{name}:\n" for name, text in lab.questions.items())
     answers = f"# Predict the run of seed {own_seed(student)}. `lab check` corrects you.\n{questions}"
     return {
+        **preparing.public_documents(lab, parameters),
         **skeleton,
         **carried,
         **displaced,
@@ -118,10 +127,11 @@ def copy_lab(lab: Lab, folder: Path) -> None:
 
 def write_folder(files: Mapping[str, str], folder: Path) -> list[Path]:
     """Returns the files that only their owner can read, because they have a secret value."""
-    private = [name for name, text in files.items() if name.endswith(".yaml") and Secrets.of_text(text)]
+    manifests = (".yaml", ".yml", ".json")
+    private = [name for name, text in files.items() if name.endswith(manifests) and Secrets.of_text(text)]
     with new_folder(folder) as draft:
         for name, text in files.items():
-            (draft / name).parent.mkdir(exist_ok=True)
+            (draft / name).parent.mkdir(parents=True, exist_ok=True)
             (draft / name).write_text(text, encoding="utf-8")
         for name in private:
             (draft / name).chmod(PRIVATE)
@@ -171,8 +181,8 @@ def _rules(lab: Lab, student: str) -> Iterator[tuple[str, str, str]]:
 def _unsafe_rules(lab: Lab) -> list[str]:
     if lab.scenarios is None:
         return [name for name in lab.checks if name in SAFETY_RULES]
-    rules = [rule for trial, rule, points in lab.scenarios.checks() if points.safety and not trial.hidden]
-    return [*rules, "the rules of safety in the hidden trials"] if lab.scenarios.hidden_safety else rules
+    rules = public_safety_rules(lab)
+    return [*rules, "the rules of safety in the hidden trials"] if has_hidden_safety(lab) else rules
 
 
 def _on_safety(lab: Lab) -> list[str]:

@@ -15,8 +15,10 @@ from capstan.course.labs import sealed
 from capstan.course.labs.archives import files_below, zipped
 from capstan.course.labs.definition import PARTS, Lab, read_files, read_mapping, shipped_lab
 from capstan.course.labs.ours import sources
+from capstan.course.labs.scenarios import preparing
 from capstan.course.labs.scenarios.fields import without_hidden
 from capstan.course.labs.scenarios.marks import abridged
+from capstan.course.labs.scenarios.safety import has_hidden_safety, public_safety_rules
 from cluster.base.errors import UsageError
 from cluster.base.installation import LABS_IN_WHEEL, PACKAGES, ROOT, SCENARIOS_IN_WHEEL
 
@@ -72,16 +74,17 @@ def _without_solution(lab: Lab, place: str, rubric: str) -> dict[str, bytes]:
     stated = read_mapping(lab.folder / "lab.yaml") | ({"rubric": rubric} if rubric else {})
     skeleton = dict(files_below(lab.folder / "skeleton", f"{place}/skeleton"))
     if lab.scenarios:
-        stated = without_hidden(stated, lab.scenarios)
+        stated = without_hidden(stated, lab.scenarios, public_safety_rules(lab), hidden_safety=has_hidden_safety(lab))
         skeleton = {f"{place}/skeleton/{name}": text.encode() for name, text in _abridged_files(lab)}
     return {f"{place}/lab.yaml": yaml.safe_dump(stated, sort_keys=False, allow_unicode=True).encode(), **skeleton}
 
 
 def _abridged_files(lab: Lab) -> Iterator[tuple[str, str]]:
     """Yields the skeleton of a lab of scenarios, with its variants, before any parameter is filled in."""
-    first = lab.parameters_of("")
-    variants = [first | {name: value} for name, values in lab.parameters.items() for value in values]
-    public = {name for parameters in (first, *variants) for name in lab.files("skeleton", parameters)}
+    preparing.require_portable(lab)
+    for parameters in lab.variants():
+        yield from preparing.public_documents(lab, parameters).items()
+    public = {name for parameters in lab.variants() for name in lab.files("skeleton", parameters)}
     reference = lab.folder / "reference"
     values = [str(value) for values in lab.parameters.values() for value in values if value]
     for folder in filter(Path.is_dir, [reference, *(reference / value for value in values)]):

@@ -45,9 +45,6 @@ def gradescope(grade: Grade) -> str:
         }
         for number, score in enumerate(grade.scores, 1)
     ]
-    if remarks := for_teacher(grade):
-        name = "remarks on copies and hidden trials" if grade.secrets else "remarks on copies"
-        tests.append({"name": name, "output": "\n".join(remarks), "visibility": "hidden"})
     again = [] if grade.error_seed is None else [f"again: {repeat_command(grade, None, grade.error_seed)}"]
     result = {
         "score": grade.points,
@@ -55,7 +52,8 @@ def gradescope(grade: Grade) -> str:
         "output_format": "text",
         "visibility": "visible",
         "stdout_visibility": "hidden",
-        "extra_data": _versions(grade),
+        # A hidden test would make Gradescope withhold the total, and so tell a student that there is a remark.
+        "extra_data": {**_versions(grade), "remarks": list(for_teacher(grade))},
         "tests": tests,
     }
     return json.dumps(result, indent=2) + "\n"

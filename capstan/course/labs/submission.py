@@ -14,11 +14,12 @@ from capstan.course.labs.definition import COURSE, Lab, is_source, require_small
 from capstan.course.labs.handins.exports import HandIn, one_hand_in
 from capstan.course.labs.handins.parameters import best_fit, in_constants
 from capstan.course.labs.handins.tree import File, Name, Tree, is_archive
+from capstan.course.labs.isolation import CONFINED, Isolation
 from capstan.course.labs.mappings import parse_mapping
 from capstan.course.labs.ours import imported, with_ours
 from capstan.course.labs.process.client import SolutionProcess, one_line
 from capstan.course.labs.process.signals import ATTEMPTS, KilledError
-from capstan.course.labs.rubrics import POINTS, RUBRICS, SAFETY, VERSION
+from capstan.course.labs.rubrics import LABS_OWN, POINTS, RUBRICS, SAFETY, VERSION, Terms
 from capstan.course.labs.scenarios.handed_out import needed_by
 from capstan.course.labs.search import sweep
 from capstan.course.labs.simulation import Solution
@@ -56,11 +57,21 @@ class Submission:
     """The first names of files in the hand-in, for the remark on one without a solution."""
     chosen: Mapping[str, Any] = field(default_factory=dict)
     """These parameters take the place of those that are drawn from the student's name."""
-    rubric: str = ""
-    """The rubric under which the folder was started. It is empty without a student.yaml."""
-    rubric_version: int = VERSION
-    lab_version: int | None = None
-    """The version of the lab at the folder's start. It is None without a student.yaml."""
+    terms: Terms = LABS_OWN
+    """What its student.yaml says of its start. A student can edit that file, so `lab grade` only remarks on it."""
+    owner: str = ""
+    """The name under which the teacher or a platform knows its author. The hidden seeds are drawn from it, if any."""
+
+    def assigned(self, owner: str, spellings: Sequence[str]) -> tuple[Submission, str]:
+        """Returns the submission as that of `owner`, and the name from which its parameters are drawn.
+
+        That is the name in its student.yaml only if, apart from capitals, it is one of the owner's `spellings`."""
+        is_own = not self.anonymous and self.student.casefold() in map(str.casefold, spellings)
+        return replace(self, owner=owner), self.student if is_own else owner
+
+    def shows_parameters(self, student: str) -> bool:
+        """Returns whether nobody has named the student, so that only the solution can tell its parameters."""
+        return self.anonymous and not self.owner and student == self.student
 
     def options(self, lab: Lab, student: str) -> list[str]:
         """Returns the options of `lab check` for what the folder does not say."""
@@ -92,12 +103,11 @@ class Submission:
         return ""
 
     def parameters(self, lab: Lab, student: str) -> dict[str, Any]:
-        """Returns the student's parameters. Without a student.yaml they are those in the solution's constants."""
+        """Returns the student's parameters. If nobody names the student, they are those in the solution's constants."""
         return {**lab.parameters_of(student), **self.known_parameters(lab, student)}
 
     def known_parameters(self, lab: Lab, student: str) -> dict[str, Any]:
-        unnamed = self.anonymous and student == self.student
-        return {**(in_constants(lab, self.files) if unnamed else {}), **self.chosen}
+        return {**(in_constants(lab, self.files) if self.shows_parameters(student) else {}), **self.chosen}
 
 
 def read_submission(folder: Path) -> Submission:
@@ -134,8 +144,7 @@ def submission_of(hand_in: HandIn, lab: Lab | None) -> Submission:
     named, student = str(identity.get("lab") or ""), one_line(str(identity.get("student") or ""))
     seen = list(sources) or [path[-1] for path in islice(hand_in.files, 5)]
     found = Submission(place, files, named, student or name, "", unreadable, notes, inside, not student, ours, seen)
-    found = replace(found, lab_version=_lab_version_in(identity))
-    return replace(found, rubric=_rubric_in(identity), rubric_version=_rubric_version_in(identity))
+    return replace(found, terms=Terms(_rubric_in(identity), _rubric_version_in(identity), _lab_version_in(identity)))
 
 
 def _notes_on_choice(hand_in: HandIn, chosen: Name, others: Sequence[Name]) -> list[str]:
@@ -148,8 +157,7 @@ def _notes_on_choice(hand_in: HandIn, chosen: Name, others: Sequence[Name]) -> l
 
 
 def _rubric_in(identity: Mapping[str, Any]) -> str:
-    """A folder from before there were rubrics names none, and its checks add up."""
-    stated = identity.get("rubric", POINTS) if identity else ""
+    stated = identity.get("rubric")
     return stated if stated in RUBRICS else ""
 
 
@@ -236,25 +244,22 @@ def grade_submission(
     seeds: Sequence[int],
     *,
     hidden: bool,
-    wrap: Sequence[str] = (),
+    isolation: Isolation = CONFINED,
     search: float | None = None,
-    rubric: str = "",
+    terms: Terms = LABS_OWN,
     jobs: int = 1,
 ) -> grading.Grade:
     """Returns the grade of a folder. The search goes `search` times as far as the lab's does. By default it goes all
     the way, but a check with fewer seeds than the public ones is meant to be quick, and searches that much less.
 
-    Without a `rubric`, the folder keeps the one under which it was started. If the solution is killed from outside,
-    its grading begins again, and is postponed in the end."""
+    The folder's own terms count for nothing. If the solution is killed from outside, its grading begins again, and is
+    postponed in the end."""
     if search is None:
         search = 1 if hidden else min(1, len(seeds) / lab.public)
-    lab = replace(lab, rubric=rubric or submission.rubric or lab.rubric)
-    if rubric == SAFETY and submission.rubric_version != VERSION:
-        note = "the folder's handout names fewer unsafe mistakes than the rubric under which it was graded"
-        submission = replace(submission, rubric_version=VERSION, notes=[*submission.notes, note])
+    lab = replace(lab, rubric=terms.rubric or lab.rubric)
     for _ in range(ATTEMPTS):
         try:
-            return _grade_once(lab, submission, student, seeds, hidden, wrap, search, jobs)
+            return _grade_once(lab, submission, student, seeds, hidden, isolation, search, terms, jobs)
         except KilledError as error:
             grade = grading.ungraded(lab, student, f"in {ATTEMPTS} attempts {error}")
     return replace(grade, folder=one_line(str(submission.folder), 4096), postponed=True)
@@ -266,8 +271,9 @@ def _grade_once(
     student: str,
     seeds: Sequence[int],
     hidden: bool,
-    wrap: Sequence[str],
+    isolation: Isolation,
     search: float,
+    terms: Terms,
     jobs: int,
 ) -> grading.Grade:
     parameters = submission.parameters(lab, student)
@@ -278,21 +284,20 @@ def _grade_once(
         grade = grading.ungraded(lab, student, problem)
         notes += _notes_on_lab(lab, submission)
     else:
-        if submission.anonymous and student == submission.student:
+        if submission.shows_parameters(student):
             known = submission.known_parameters(lab, student)
-            submission = replace(submission, chosen=best_fit(lab, submission.files, parameters, known, wrap))
+            submission = replace(submission, chosen=best_fit(lab, submission.files, parameters, known, isolation))
             parameters = submission.parameters(lab, student)
         notes += _notes_on_identity(lab, submission, student)
         notes += _notes_on_given_files(lab, submission.files, parameters)
         seconds = grading.cpu_seconds(
             len(seeds) * lab.cost, lab.search_cost * (max(search, 1) if lab.scenarios else search)
         )
-        with SolutionProcess(seconds, wrap) as process:
-            files, version = with_ours(lab, submission.files, parameters), submission.rubric_version
+        with SolutionProcess(seconds, isolation) as process:
+            files, version = with_ours(lab, submission.files, parameters), terms.rubric_version
             solution = Solution(lab, files, parameters, process, hidden, jobs=jobs, rubric_version=version)
-            solution = replace(solution, lab_version=submission.lab_version)
-            if sweep.leaves_out_rows(solution):
-                notes.append("the folder has an earlier text of the lab, so cases that it rules out were left out")
+            solution = replace(solution, lab_version=terms.lab_version)
+            notes += _notes_on_lab_version(solution, submission.terms.lab_version)
             try:
                 grade = grading.grade(solution, student, seeds, answers, search)
             except (LookupError, TypeError, ValueError, AttributeError, ArithmeticError, RecursionError) as error:
@@ -303,11 +308,28 @@ def _grade_once(
     grade.options_at_home = submission.options_at_home(lab, student)
     grade.notes += notes
     grade.rubric = lab.rubric
-    if submission.rubric not in ("", grade.rubric):
-        grade.notes.append(
-            f"the folder was started under the rubric {submission.rubric}, and graded under {lab.rubric}"
-        )
+    grade.notes += _notes_on_rubric(lab, submission, terms)
     return grade
+
+
+def _notes_on_rubric(lab: Lab, submission: Submission, terms: Terms) -> list[str]:
+    # The default was once `points`, and the folders of that time name no rubric.
+    started = submission.terms.rubric or POINTS
+    if IDENTITY not in submission.files:
+        return []
+    if started != lab.rubric:
+        return [f"the folder was started under the rubric {started}, and graded under {lab.rubric}"]
+    if started == SAFETY and submission.terms.rubric_version < terms.rubric_version:
+        return ["the folder's handout names fewer unsafe mistakes than the rubric under which it was graded"]
+    return []
+
+
+def _notes_on_lab_version(solution: Solution, started: int | None) -> list[str]:
+    if sweep.leaves_out_rows(solution):
+        return [f"it was graded by version {solution.lab_version} of the lab's text, so later cases were left out"]
+    if sweep.leaves_out_rows(replace(solution, lab_version=started)):
+        return [f"the folder has an earlier text of the lab, and --lab-version {started} leaves out the later cases"]
+    return []
 
 
 def _read_answers(text: str) -> dict[str, Any]:

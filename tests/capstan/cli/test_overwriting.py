@@ -49,7 +49,7 @@ RECORD = " ".join(f"{name}/x" if "." not in name else name for name in run_direc
 TABLE_FILES = " ".join(f"{name}.csv" for name in TABLES)
 TRACED = "lab/trace.txt lab/report.html"
 CAP = "cap --world sim --engines eventual --seconds"
-GRADE = "lab grade lab --key key"
+GRADE = "lab grade lab --lab 2 --key key"
 CLUSTER = ".capstan/dev/notes.txt .capstan/dev/data/results.csv .capstan/dev/VERSION"
 FOLDERS = [
     # (the command and its option, a line, the files of the user's that are in its way one at a time)
@@ -102,7 +102,7 @@ NAMED = [
         "whole.yaml app.yaml hosts.py helper.py",
     ),
     ("lab check --junit", "lab check lab --junit", OF_LAB),
-    ("lab check --classroom50", "lab check lab --classroom50", OF_LAB),
+    ("lab check --classroom50", "lab check lab --lab 2 --classroom50", OF_LAB),
     ("lab grade --csv", f"{GRADE} --roster class.csv --csv", f"{OF_LAB} key class.csv"),
     ("lab grade --junit", "lab grade lab --key key --lab mine --junit", f"{OF_LAB} key mine/lab.yaml"),
     ("lab grade --gradescope", f"{GRADE} --gradescope", f"{OF_LAB} key"),
@@ -260,7 +260,7 @@ REPEATED = {
     "report r r": 0,
     "report r --out r/report.html": 0,
     "lab check lab --seed 0": 1,
-    "lab check lab --seeds 1 --search 0 --junit lab/junit.xml --classroom50 lab/result.json": 1,
+    "lab check lab --lab 2 --seeds 1 --search 0 --junit lab/junit.xml --classroom50 lab/result.json": 1,
     "lab gradescope --challenge 1 --key key": 0,
 }
 

@@ -265,7 +265,7 @@ def test_grading(tmp_path: Path) -> None:
     (tmp_path / "mine").mkdir()
     for name, text in shipped.files("reference", shipped.parameters_of(student)).items():
         (tmp_path / "mine" / name).write_text(text)
-    (row,) = rows_of(lab, [one_hand_in(tmp_path / "mine")], None, student)
+    (row,) = rows_of(lab, [one_hand_in(tmp_path / "mine")], None, [student])
     shutil.rmtree(tmp_path / "lab")
     in_worker = pickle.loads(pickle.dumps(lab))
     assert row.submission is not None

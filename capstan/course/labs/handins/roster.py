@@ -57,6 +57,14 @@ class Student:
     def login(self) -> str:
         return (*self.logins, self.name)[0]
 
+    def spellings(self) -> Iterator[str]:
+        """Yields the logins, and the name with each of its words in front, since any of them may be the last name."""
+        words = self.name.replace(",", " ").split()
+        yield from (" ".join([*words[at:], *words[:at]]) for at in range(len(words)))
+        yield self.name
+        yield from self.logins
+        yield from (login.partition("@")[0] for login in self.logins)
+
 
 class Columns(NamedTuple):
     """The places of the columns that identify a student."""
@@ -176,14 +184,6 @@ def name_key(name: str) -> str:
     return "".join(c for c in unicodedata.normalize("NFKD", name.casefold()) if c.isalnum())
 
 
-def _spellings(student: Student) -> Iterator[str]:
-    """Yields the name with each of its words in front, since it is not known where the last name begins."""
-    words = student.name.replace(",", " ").split()
-    yield from (" ".join([*words[at:], *words[:at]]) for at in range(len(words)))
-    yield from student.logins
-    yield from (login.partition("@")[0] for login in student.logins)
-
-
 class Roster:
     """The students of a class, found by their number in an export or by any of their names."""
 
@@ -196,7 +196,7 @@ class Roster:
             for team in set(student.teams):
                 self._teams[_team_key(team)].setdefault(normal_title(team), []).append(student)
             self._by_id[student.id].append(student)
-            for key in set(map(name_key, _spellings(student))):
+            for key in set(map(name_key, student.spellings())):
                 self._by_name[key].append(student)
 
     def all_with_id(self, number: str) -> list[Student]:

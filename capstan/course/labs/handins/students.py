@@ -20,7 +20,7 @@ Judge = Callable[[HandIn, Submission, str], Callable[[], Grade]]
 
 @dataclass(slots=True)
 class Row:
-    """A row of the table of grades. Parameters and hidden seeds are drawn from `student`."""
+    """A row of the table of grades. The parameters are drawn from `student`."""
 
     hand_in: HandIn | None
     submission: Submission | None
@@ -42,13 +42,27 @@ class Row:
         return one_line(self.hand_in.name if self.hand_in else self.student, 80)
 
 
-def rows_of(lab: Lab, hand_ins: Sequence[HandIn], roster: Roster | None, student: str) -> list[Row]:
+def rows_of(
+    lab: Lab,
+    hand_ins: Sequence[HandIn],
+    roster: Roster | None,
+    members: Sequence[str] = (),
+    *,
+    trusts_names: bool = False,
+) -> list[Row]:
     """Returns a row for each hand-in or each member of its team, and then one for each student without a hand-in.
 
-    `student`, unless it is "", overrides the name that a hand-in has."""
+    The roster says who the authors are, or `members` does for a single hand-in. Without both, or with `trusts_names`,
+    each hand-in is graded under the name that it states."""
     rows = []
     for hand_in in hand_ins:
-        row = _row(lab, hand_in, roster, student)
+        submission = submission_of(hand_in, lab)
+        row = Row(hand_in, submission, submission.student, notes=["handed in late"] * hand_in.late)
+        if members:
+            # The order in which a platform lists a team may depend on who has handed in.
+            row.submission, row.student = submission.assigned(min(members), members)
+        elif roster:
+            _enter(row, hand_in, submission, roster, trusts_names=trusts_names)
         rows += [row, *_teammates(row)]
     names = Counter(row.student for row in rows if not row.is_teammate)
     students = Counter(row.listed for row in rows)
@@ -61,23 +75,35 @@ def rows_of(lab: Lab, hand_ins: Sequence[HandIn], roster: Roster | None, student
     return [*rows, *(Row(None, None, each.login, Match(each)) for each in absent)]
 
 
-def _row(lab: Lab, hand_in: HandIn, roster: Roster | None, student: str) -> Row:
-    submission = submission_of(hand_in, lab)
-    row = Row(hand_in, submission, student or submission.student, notes=["handed in late"] * hand_in.late)
-    if roster is None:
-        return row
+def _enter(row: Row, hand_in: HandIn, submission: Submission, roster: Roster, *, trusts_names: bool) -> None:
+    """Gives the row its student of the roster, and the name under which it is graded."""
     row.match = match(hand_in, "" if submission.anonymous else submission.student, roster)
     if row.listed is None:
         row.notes.append("the roster has no such student")
+        return
+    login, team = one_line(row.listed.login), row.match.team
+    if not trusts_names:
+        spellings = [name for member in team or [row.listed] for name in member.spellings()]
+        row.submission, row.student = submission.assigned(login, spellings)
     elif submission.anonymous:
-        row.student, row.submission = row.listed.login, replace(submission, student=one_line(row.listed.login))
+        row.student, row.submission = login, replace(submission, student=login)
     elif row.match.other:
-        row.student = row.listed.login
-    elif not row.match.team and not roster.all_named(submission.student):
+        row.student = login
+    elif not team and not roster.all_named(submission.student):
         row.notes.append(f"the folder was started for {row.student}, a name that the roster does not have")
-    if row.match.team:
-        row.notes.append(f"it counts for {' and '.join(map(roster.label_of, row.match.team))}")
-    return row
+    if team:
+        row.notes.append(f"it counts for {' and '.join(map(roster.label_of, team))}")
+
+
+def renamed(rows: Sequence[Row]) -> list[Row]:
+    """Returns the rows that are graded under the roster's name, and would not be if the folders were trusted."""
+    found = []
+    for row in rows:
+        if not row.submission or not row.submission.owner or row.is_teammate or row.match.other:
+            continue
+        if row.submission.files and (row.submission.anonymous or row.submission.student != row.student):
+            found.append(row)
+    return found
 
 
 def _teammates(row: Row) -> Iterator[Row]:

@@ -1,8 +1,8 @@
 """The fields of a lab.yaml whose trials are scenarios."""
 
 import re
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import asdict, dataclass, field
 from itertools import count
 from typing import Any
 
@@ -31,7 +31,8 @@ class Points:
 
     points: int
     share: float = 0.0
-    safety: bool = False
+    safety: bool | None = None
+    """None leaves it to the type of the check, as safety.py explains."""
     self_reported: bool = False
 
 
@@ -102,8 +103,7 @@ def read_trials(stated: Mapping[str, Any], place: str) -> tuple[ScenarioTrials, 
         trial = _trial(build(_Entry, data, f"{place}: trial {number}"), numbers, f"{place}: trial {number}")
         if trials.setdefault(trial.name, trial) is not trial:
             raise UsageError(f"{trial.file} is in two trials", place=place, remedy="list each scenario once")
-    hidden_safety = any(each.safety for trial in trials.values() if trial.hidden for each in trial.points.values())
-    found = ScenarioTrials(trials, tuple(top.given), top.hidden_points, top.hidden_safety or hidden_safety)
+    found = ScenarioTrials(trials, tuple(top.given), top.hidden_points, top.hidden_safety)
     if not found.public():
         raise UsageError("all trials are hidden", place=place, remedy="students need one to check their work with")
     checks = {rule: {"points": p.points, "share": p.share, "hidden": t.hidden} for t, rule, p in found.checks()}
@@ -127,8 +127,19 @@ def _trial(entry: _Entry, hidden_numbers: Iterator[int], place: str) -> Trial:
     return Trial(named[1], entry.scenario, points, rules, entry.search, entry.hidden)
 
 
-def without_hidden(stated: Mapping[str, Any], trials: ScenarioTrials) -> dict[str, Any]:
-    """Returns the fields for a students' package."""
-    points = sum(each.points for trial, _, each in trials.checks() if trial.hidden)
-    public = [entry for entry in stated["trials"] if not entry.get("hidden")]
-    return {**stated, "trials": public, "hidden_points": points, "hidden_safety": trials.hidden_safety}
+def without_hidden(
+    stated: Mapping[str, Any], trials: ScenarioTrials, safety_rules: Collection[str], *, hidden_safety: bool
+) -> dict[str, Any]:
+    """Returns the fields for a students' package.
+
+    Each check states `safety`, since the types of the checks would give another list without the hidden trials."""
+    public = []
+    for entry, trial in zip(stated["trials"], trials.trials.values(), strict=True):
+        if trial.hidden:
+            continue
+        points = {name: asdict(each) for name, each in trial.points.items()}
+        for name, rule in trial.rules.items():
+            points[name]["safety"] = rule in safety_rules
+        public.append({**entry, "points": points})
+    hidden_points = sum(each.points for trial, _, each in trials.checks() if trial.hidden)
+    return {**stated, "trials": public, "hidden_points": hidden_points, "hidden_safety": hidden_safety}

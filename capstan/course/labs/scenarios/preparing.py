@@ -17,7 +17,7 @@ from capstan.checkers import message_counts
 from capstan.checkers.measures import labels_of
 from capstan.checkers.registry import CHECKS
 from capstan.course.labs.definition import Lab
-from capstan.course.labs.rubrics import SAFETY
+from capstan.course.labs.scenarios import documents
 from capstan.course.labs.scenarios.fields import ScenarioTrials, Trial
 from capstan.course.labs.scenarios.handed_out import entry_points, needed_by, runs_marked_lines
 from capstan.course.labs.scenarios.marks import BEGIN, END
@@ -36,17 +36,14 @@ class Prepared:
 
     trial: Trial
     scenario: Scenario
+    text: str
+    """The scenario for the solution's process. That opens no files, so this text has their contents within it."""
     files: Mapping[str, str]
     kinds: list[str]
     """The kinds of hosts that are the student's."""
     rules: list[str]
     grounded: list[str]
     """The rules that earn points by themselves."""
-
-    @property
-    def text(self) -> str:
-        """The solution's process cannot read manifests, so it gets them within the scenario."""
-        return writer.dump(self.scenario) if self.scenario.object_places else self.scenario.text
 
     def statement(self, rule: str) -> str:
         """Returns what a rule demands. That of a function is the first paragraph of its docstring."""
@@ -73,9 +70,8 @@ def prepared(lab: Lab, name: str, parameters: Mapping[str, Any] | None = None) -
     files = lab.files("reference" if trial.hidden else "skeleton", parameters or lab.parameters_of(""))
     if trial.file not in files:
         raise UsageError(f"there is no {trial.file}", place=str(lab.folder / "reference"))
-    folder = lab.folder / ("reference" if lab.has_reference else "skeleton")
     try:
-        scenario = _read(files[trial.file], str(folder / trial.file), lab.kept.inputs)
+        scenario, text = _read(files[trial.file], str(_folder_of(lab) / trial.file), lab.kept.inputs)
     except UsageError as error:
         _require_parameters(lab, files[trial.file], error)
         raise
@@ -84,15 +80,38 @@ def prepared(lab: Lab, name: str, parameters: Mapping[str, Any] | None = None) -
     kinds = [kind for kind in scenario.shape.add if kind not in trials.given]
     checks = dict(zip(names, scenario.checks, strict=True))
     grounded = [name for name in names if is_grounded(checks[name], kinds) and not trial.points[name].self_reported]
-    rules = trial.rules
-    return Prepared(trial, scenario, files, kinds, [rules[name] for name in names], [rules[name] for name in grounded])
+    rules = [trial.rules[name] for name in names]
+    return Prepared(trial, scenario, text, files, kinds, rules, [trial.rules[name] for name in grounded])
+
+
+def _folder_of(lab: Lab) -> Path:
+    return lab.folder / ("reference" if lab.has_reference else "skeleton")
 
 
 @lru_cache(maxsize=64)
-def _read(text: str, path: str, inputs: Inputs) -> Scenario:
+def _read(text: str, path: str, shared: Inputs) -> tuple[Scenario, str]:
     """A lab has drawn phases and Kubernetes' timers only if it says so, since an existing one must keep its grades."""
+    inputs = documents.TrialInputs(shared)
     scenario = reader.read(text, path, Path(path).parent, CHECKS, inputs=inputs, profile=stored.EARLIER.profile)
-    return stored.stating(stored.as_it_ran(scenario, stored.EARLIER))
+    scenario = stored.stating(stored.as_it_ran(scenario, stored.EARLIER))
+    needs_files = scenario.object_places or documents.opened_by(scenario)  # shipped manifests are in no record
+    return scenario, writer.dump(scenario) if needs_files else scenario.text
+
+
+def public_documents(lab: Lab, parameters: Mapping[str, Any]) -> dict[str, str]:
+    """Returns the samples, manifests and the like that a student gets, apart from those that the skeleton has."""
+    found: dict[str, str] = {}
+    for trial in lab.scenarios.public() if lab.scenarios else ():
+        found |= documents.documents_of(prepared(lab, trial.name, parameters).scenario, _folder_of(lab))
+    skeleton = lab.files("skeleton", parameters)
+    return {name: text for name, text in found.items() if name not in skeleton}
+
+
+def require_portable(lab: Lab) -> None:
+    """Raises UsageError if a trial needs a file from outside of the lab. Such a lab still works on this machine."""
+    for name in lab.scenarios.trials if lab.scenarios else ():
+        for parameters in lab.variants():
+            documents.require_portable(prepared(lab, name, parameters).scenario, _folder_of(lab))
 
 
 def _require_parameters(lab: Lab, text: str, error: UsageError) -> None:
@@ -173,7 +192,6 @@ def validate(lab: Lab) -> None:
         problem = "`requires` must name a check of a public trial that earns points by itself"
         raise UsageError(problem, place=place, remedy=f"one of {', '.join(public)}")
     _require_figures(lab, all_prepared, f"{place}: questions")
-    require_rubric(lab, lab.rubric)
     if lab.has_reference:
         _require_marks(lab)
 
@@ -186,14 +204,6 @@ def _require_figures(lab: Lab, all_prepared: list[Prepared], place: str) -> None
         if not name.startswith(tuple(checks)):
             remedy = f"a figure's name begins with one of {' '.join(checks)} and `lab verify` lists them"
             raise UsageError(f"no public trial has the figure {name!r}", place=place, remedy=remedy)
-
-
-def require_rubric(lab: Lab, rubric: str) -> None:
-    """A students' package may lack the hidden trial that has the check."""
-    trials = trials_of(lab)
-    if rubric == SAFETY and not trials.hidden_safety and not any(each.safety for _, _, each in trials.checks()):
-        remedy = "write the points of such a check as {points: 20, safety: true}"
-        raise UsageError(f"no check of lab {lab.name} is one of safety", place=f"the rubric {rubric}", remedy=remedy)
 
 
 def scenario_problems(scenario: Scenario, files: Mapping[str, str]) -> Iterator[tuple[str, str]]:

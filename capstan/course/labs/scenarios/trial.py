@@ -5,13 +5,15 @@ from contextlib import closing
 from dataclasses import replace
 from typing import Any
 
+from capstan.course.labs.definition import Lab
 from capstan.course.labs.process.client import SolutionError, one_line
 from capstan.course.labs.process.parallel import in_order
 from capstan.course.labs.process.values import NonsenseError, reader
 from capstan.course.labs.scenarios.fields import Trial
 from capstan.course.labs.scenarios.handed_out import needed_by
 from capstan.course.labs.scenarios.preparing import Prepared, check_names, prepared, trials_of
-from capstan.course.labs.scenarios.requests import BROKEN, OK, Answer, Explanation, Searched, Setup
+from capstan.course.labs.scenarios.requests import BROKEN, OK, UNANSWERED, Answer, Explanation, Searched, Setup
+from capstan.course.labs.scenarios.safety import is_safety_rule
 from capstan.course.labs.search.world import Outcome
 from capstan.course.labs.simulation import Failure, Simulation, Solution
 from cluster.base.errors import UsageError
@@ -42,7 +44,7 @@ def play(sim: Simulation) -> None:
     answer = _ask(solution, each, Answer, "play", sim.seed)
     if answer.error:
         raise SolutionError(answer.error)
-    sim.steps = answer.steps
+    sim.steps, sim.faults = answer.steps, [one_line(fault) for fault in answer.faults]
     if not each.trial.hidden:
         sim.figures = {one_line(f"{sim.trial}/{name}"): float(value) for name, value in answer.figures.items()}
     if sim.trace:
@@ -52,19 +54,22 @@ def play(sim: Simulation) -> None:
             sim.judged.add(rule)
         else:
             sim.doubts[rule] = one_line(judged.sentence)
+        if judged.outcome == UNANSWERED:
+            sim.unanswered.add(rule)
         if judged.outcome == BROKEN:
-            sim.failures[rule] = _failure(each, rule, Explanation([], judged.sentence, [], [], sim.seed, 0.0))
+            sim.failures[rule] = _failure(
+                solution.lab, each, rule, Explanation([], judged.sentence, [], [], sim.seed, 0.0)
+            )
 
 
-def _failure(each: Prepared, rule: str, explanation: Explanation) -> Failure:
-    points = each.trial.points[check_names(each.scenario)[each.rules.index(rule)]]
+def _failure(lab: Lab, each: Prepared, rule: str, explanation: Explanation) -> Failure:
     seen = "\n".join(map(one_line, explanation.seen))
     steps = tuple(_printable(line) for line in explanation.steps)
     failure = Failure(
         rule, one_line(explanation.sentence), seen, explanation.seed, each.trial.name, explanation.time, "", steps=steps
     )
     statement = f"{each.statement(rule)} ({each.trial.file})"
-    is_unsafe = points.safety and not explanation.is_error
+    is_unsafe = is_safety_rule(lab, rule) and not explanation.is_error
     return replace(failure, order=one_line(explanation.order, _LONGEST_ORDER), unsafe=is_unsafe, statement=statement)
 
 
@@ -78,7 +83,7 @@ def with_steps(solution: Solution, failure: Failure) -> Failure:
     each = prepared(solution.lab, failure.trial, solution.parameters)
     number = each.rules.index(failure.rule)
     explanation = _ask(solution, each, Explanation, "explain_seed", failure.seed, number, False)
-    return _failure(each, failure.rule, explanation) if number in explanation.checks else failure
+    return _failure(solution.lab, each, failure.rule, explanation) if number in explanation.checks else failure
 
 
 def search(solution: Solution, factor: float) -> Outcome:
@@ -96,11 +101,15 @@ def search(solution: Solution, factor: float) -> Outcome:
 def _search_trial(solution: Solution, work: tuple[str, float]) -> tuple[int, list[Failure]]:
     each = prepared(solution.lab, work[0], solution.parameters)
     searched = _ask(solution, each, Searched, "search", round(each.trial.search * work[1]), solution.explains)
-    return searched.runs, [failure for explanation in searched.found for failure in _failures(each, explanation)]
+    return searched.runs, [
+        failure for explanation in searched.found for failure in _failures(solution.lab, each, explanation)
+    ]
 
 
-def _failures(each: Prepared, explanation: Explanation) -> Iterator[Failure]:
-    return (_failure(each, rule, explanation) for number, rule in enumerate(each.rules) if number in explanation.checks)
+def _failures(lab: Lab, each: Prepared, explanation: Explanation) -> Iterator[Failure]:
+    return (
+        _failure(lab, each, rule, explanation) for number, rule in enumerate(each.rules) if number in explanation.checks
+    )
 
 
 def replay(solution: Solution, seed: int, rule: str, order: str | None) -> tuple[Trial, Explanation, Failure | None]:
@@ -122,5 +131,5 @@ def replay(solution: Solution, seed: int, rule: str, order: str | None) -> tuple
         arguments = ("explain_seed", seed, number, True) if order is None else ("explain_order", order, number)
         explanations.append((each, _ask(solution, each, Explanation, *arguments)))
     each, explanation = min(explanations, key=lambda pair: (not pair[1].is_error, not pair[1].checks))
-    failures = list(_failures(each, explanation))
+    failures = list(_failures(lab, each, explanation))
     return each.trial, explanation, min(failures, key=lambda failure: failure.rule != rule, default=None)

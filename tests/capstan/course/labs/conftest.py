@@ -15,9 +15,10 @@ def lab(tmp_path, monkeypatch, capsys):
     Path("key").write_text("0123456789abcdef")
 
     def run(line, status=0):
+        """With the status None, the caller judges a file of results instead."""
         found = main(["lab", *shlex.split(line)])
         text = "".join(capsys.readouterr())
-        assert found == status, text
+        assert status in (found, None), text
         return text
 
     return run

@@ -5,6 +5,7 @@ import pytest
 from capstan.course.labs import grading, handout
 from capstan.course.labs.definition import edited, shipped_lab
 from capstan.course.labs.process.client import SolutionProcess
+from capstan.course.labs.rubrics import Terms
 from capstan.course.labs.search import explore, sweep
 from capstan.course.labs.search.plans import PLANS
 from capstan.course.labs.submission import grade_submission, read_submission
@@ -93,21 +94,22 @@ NEVER_REUSED = {
 }
 
 
-def test_a_folder_whose_text_called_names_unique_keeps_its_points(tmp_path):
+def test_a_folder_whose_text_called_names_unique_keeps_its_points_if_the_teacher_says_so(tmp_path):
     lab, folder = shipped_lab("8"), tmp_path / "mine"
     handout.start(lab, "ada", folder)
     for name, text in edited(lab.files("reference", lab.parameters_of("ada")), NEVER_REUSED, "test").items():
         (folder / name).write_text(text)
 
-    def grade():
-        return grade_submission(lab, read_submission(folder), "ada", [0], hidden=True)
+    def grade(version=None):
+        terms = Terms(lab_version=version)
+        return grade_submission(lab, read_submission(folder), "ada", [0], hidden=True, terms=terms)
 
     today = grade()
     identity = folder / "student.yaml"
     identity.write_text(identity.read_text().replace(f"lab_version: {lab.version}\n", ""))
-    earlier = grade()
-    assert today.points < earlier.points == 94
-    assert "an earlier text" in " ".join(earlier.notes)
+    claimed, named = grade(), grade(1)
+    assert today.points == claimed.points < named.points == 94
+    assert "an earlier text of the lab, and --lab-version 1" in " ".join(claimed.notes)
     assert "an earlier text" not in " ".join(today.notes)
 
 

@@ -15,6 +15,7 @@ import pytest
 
 from capstan.course.labs.definition import shipped_folders, shipped_lab
 from capstan.course.labs.results import CLASSROOM_VARIABLES
+from cluster.proc.sandbox import jail
 from tests.capstan.course.labs.folders import change, solve
 
 pytestmark = pytest.mark.slow
@@ -87,9 +88,10 @@ def test_a_class_is_graded_whatever_some_hand_in(lab):
     Path("e/cache.py").unlink()
     Path("e/cache.py").symlink_to("../c/cache.py")
     text = lab("grade a b c d e --lab short --key key --csv all.csv --junit all.xml", 2)
-    assert "Solutions run with your rights" in text
+    assert ("Solutions run with your rights" if jail.unavailable() else "Solutions run confined") in text
     assert "2 folders name the student cy" in text
-    assert len(text.splitlines()) == 6
+    assert "each hand-in is graded as the student in its student.yaml" in text
+    assert len(text.splitlines()) == 7
     rows = [(row["student"], row["points"]) for row in csv.DictReader(Path("all.csv").read_text().splitlines())]
     assert rows == [("'=ada", "0"), ("b", "0"), ("cy", "94"), ("di", "72"), ("cy", "0")]
     assert [suite.get("errors") for suite in ElementTree.parse("all.xml").getroot()] == ["4", "4", "0", "0", "4"]
@@ -137,7 +139,7 @@ def test_classroom_50_takes_the_identity_from_its_runner(lab, monkeypatch):
     assert "SUBMISSION_TAG" in lab("check mine --classroom50 result.json", 2)
     for name in CLASSROOM_VARIABLES.values():
         monkeypatch.setenv(name, "ada")
-    lab("check mine --seeds 2 --classroom50 result.json", 1)
+    lab("check mine --lab 6 --seeds 2 --classroom50 result.json", 1)
     result = json.loads(Path("result.json").read_text())
     keys = "schema classroom assignment assignment_type owner submission commit release review datetime score"
     assert set(result) == {*keys.split(), "max-score", "tests"}

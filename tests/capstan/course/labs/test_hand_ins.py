@@ -213,7 +213,7 @@ Student,ID,SIS User ID,SIS Login ID,Section,Lab 6 (42)
 
 def test_an_export_of_canvas_is_graded_with_its_gradebook(grade):
     write({"submissions.zip": zipped(CANVAS), "class.csv": GRADEBOOK.encode("utf-8-sig")})
-    rows = grade("submissions.zip --roster class.csv", 2)
+    rows = grade("submissions.zip --roster class.csv --trust-names", 2)
     assert [(row["roster_name"], row["roster_id"], row["student"], row["points"]) for row in rows] == [
         ("Lovelace, Ada", "11", "ada", "94"),
         ("Müller, Bo", "12", "bo@example.org", "94"),
@@ -240,7 +240,7 @@ WORKSHEET = "Identifier;Full name;Email address;Grade\n" + "".join(
 
 def test_an_export_of_moodle_is_graded_with_its_worksheet(grade):
     write({"course.zip": zipped({**MOODLE, "../../out.py": ""}), "class.csv": WORKSHEET})
-    ada, bo, cy, outside = grade("course.zip --roster class.csv", 2)
+    ada, bo, cy, outside = grade("course.zip --roster class.csv --trust-names", 2)
     assert [(row["student"], row["points"]) for row in (ada, cy)] == [("ada", "94"), ("laptop", "94")]
     assert "started for ada, but has to fit the parameters of bo@example.org" in bo["remark"]
     assert "started for laptop, a name that the roster does not have" in cy["remark"]

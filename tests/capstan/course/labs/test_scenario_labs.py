@@ -125,10 +125,10 @@ def test_no_student_gets_a_word_of_a_hidden_trial_or_of_the_reference(lab):
     for student, status, remark in (("ada", 1, "hidden-1 (zebra): "), ("bob", 2, "KeyError: 'zebra'")):
         printed = lab(f"grade {student} --lab mine --key key --gradescope results.json --junit all.xml", status)
         results = json.loads(Path("results.json").read_text())
-        (for_teacher,) = (test["output"] for test in results["tests"] if test["visibility"] == "hidden")
+        for_teacher = "\n".join(results["extra_data"]["remarks"])
         assert remark in for_teacher
         given += [printed.partition("Solutions run")[0], Path("all.xml").read_text(), results["output"]]
-        given += [str(test) for test in results["tests"] if test["visibility"] != "hidden"]
+        given += [str(test) for test in results["tests"]]
         assert SECRET in lab(for_teacher.rpartition(" lab ")[2].removesuffix(")").replace(" --open", ""), status)
         given += [f"{path.name} {path.read_text()}" for path in Path(student).iterdir()]
     assert [text for text in given if SECRET in text] == []
@@ -181,11 +181,9 @@ def test_parameters_reach_scenarios_and_constants_and_figures_answer_questions(l
     assert "you said 999, the run says " in lab("check ada --search 0", 1)
 
 
-def test_the_rubric_safety_needs_and_heeds_the_checks_of_safety(lab):
+def test_the_rubric_safety_heeds_the_checks_of_safety(lab):
     hand_in(lab, "ada", FORGETS)
     assert "ada: 30 of 100 points" in lab("grade ada --lab mine --key key --rubric safety", 1)
-    change("mine/lab.yaml", ", safety: true", "")
-    assert "no check of lab mine is one of safety" in lab("grade ada --lab mine --key key --rubric safety", 2)
 
 
 @pytest.mark.parametrize("zebra", ["10", "{points: 10, safety: true}"])
@@ -196,7 +194,6 @@ def test_the_handout_warns_of_hidden_rules_of_safety_only_if_there_are_some(lab,
 
 
 def test_the_limit_of_the_rubric_safety_is_a_share_of_the_points_that_were_played(lab):
-    change("mine/lab.yaml", "public: 3", "public: 3\nrubric: safety")
     hand_in(lab, "ada", FORGETS)
     assert "has at most 24 points, which is 30 % of 80" in lab("check ada --search 0", 1)
 
@@ -371,7 +368,7 @@ def test_the_zip_for_gradescope_grades_a_lab_of_scenarios(lab):
     variables = {"AUTOGRADER": ".", "PYTHON": sys.executable, "WRAP": ""}
     subprocess.run(["bash", "source/run_autograder"], env=os.environ | variables, check=True)
     result = json.loads(Path("results/results.json").read_text())
-    assert result["score"] == 50
+    assert result["score"] == 30
     assert "FAULT: " in result["tests"][4]["output"]
     assert "again:  capstan lab check . --student ada@example.org --seed" in result["tests"][4]["output"]
 

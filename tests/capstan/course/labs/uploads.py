@@ -31,7 +31,7 @@ def uploaded(folder, table, file, column="", **options):
         graded.append(student)
         return lambda: Grade(LAB, student, "", [Score("all", 84, 100, "")])
 
-    rows = rows_of(LAB, hand_ins([folder / "in"]), roster, "")
+    rows = rows_of(LAB, hand_ins([folder / "in"]), roster)
     require_matches(rows, roster, trusts_export=False)
     upload = Upload(folder / "out", LAB, roster, column, **options)
     lines = upload.write(rows, list(grade_class(LAB, rows, judge, has_roster=True)))
