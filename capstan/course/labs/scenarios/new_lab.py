@@ -10,7 +10,7 @@ import yaml
 from capstan.checkers.registry import CHECKS
 from capstan.course.labs.definition import is_source, require_small, source_text
 from capstan.course.labs.mappings import parse_mapping
-from capstan.course.labs.scenarios import fields
+from capstan.course.labs.scenarios import documents, fields
 from capstan.course.labs.scenarios.handed_out import needed_by
 from capstan.course.labs.scenarios.preparing import check_names, is_grounded, scenario_problems
 from capstan.scenario import reader, yaml_source
@@ -58,13 +58,16 @@ def files_of_new_lab(paths: Sequence[Path], given: Sequence[str]) -> dict[str, s
             raise UsageError(problem, place=str(path), remedy=remedy)
         if not scenario.checks:
             raise UsageError("it has no `checks`", place=str(path), remedy="state them, such as [linearizable]")
-        for name in needed_by([path.name], beside):
-            if reference.setdefault(name, beside[name]) != beside[name]:
+        documents.require_portable(scenario, path.parent)
+        sources = {name: beside[name] for name in needed_by([path.name], beside)}
+        for name, text in (documents.documents_of(scenario, path.parent) | sources).items():
+            if reference.setdefault(name, text) != text:
                 raise UsageError(f"two different files are called {name}", place=str(path), remedy="rename one")
         scenarios[path.name] = scenario
     for name, scenario in scenarios.items():
         reference[name] = _stating_profile(reference[name], scenario)
-    require_small([len(text.encode()) for text in reference.values()], str(paths[0]))
+    counted = [text for name, text in reference.items() if "/" not in name and is_source(name)]
+    require_small([len(text.encode()) for text in counted], str(paths[0]))
     kinds = list(dict.fromkeys(kind for each in scenarios.values() for kind in each.shape.add))
     if unknown := set(given).difference(kinds):
         raise UsageError(f"there are no hosts {min(unknown)!r}", place="--given", remedy=f"some of {', '.join(kinds)}")
