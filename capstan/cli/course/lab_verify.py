@@ -8,8 +8,9 @@ from pathlib import Path
 import click
 
 from capstan.cli.course.lab_options import COUNT, teachers_lab
-from capstan.course.labs import harmless
+from capstan.course.labs import harmless, likelihoods
 from capstan.course.labs.definition import Lab, shipped_folders
+from capstan.course.labs.likelihoods import percent
 from capstan.course.labs.mutants import Mutant
 from capstan.course.labs.mutation import CPU_SECONDS, SEEDS, Finding, Loss, Mutation, UnfairReference
 from capstan.course.labs.process.client import SolutionProcess
@@ -19,6 +20,7 @@ from capstan.course.labs.verify import verify
 from cluster.base.errors import UsageError
 from cluster.base.files.durable import replace_file
 from cluster.base.files.overwriting import files_below, require_replaceable
+from cluster.base.wording import counted
 
 
 @click.command("verify")
@@ -28,7 +30,9 @@ from cluster.base.files.overwriting import files_below, require_replaceable
     "--sets", type=COUNT, default=100, show_default=True, help="Sets of hidden seeds for each wrong solution."
 )
 @click.option(
-    "--mutant-seeds", type=COUNT, default=SEEDS, show_default=True, help="Seeds that a mutant must pass to survive."
+    "--mutant-seeds",
+    type=COUNT,
+    help=f"Seeds that a mutant must pass to survive; by default {SEEDS}, or of scenarios as many as a grade has.",
 )
 @click.option("--mutants-only", is_flag=True, help="Leave out the reference, the skeleton and wrong.yaml.")
 @click.option("--no-mutants", is_flag=True, help="Leave out the mutants.")
@@ -42,7 +46,7 @@ def verify_command(
     names: Sequence[str],
     seeds: int | None,
     sets: int,
-    mutant_seeds: int = SEEDS,
+    mutant_seeds: int | None = None,
     mutants_only: bool = False,
     no_mutants: bool = False,
     only: Sequence[str] = (),
@@ -67,7 +71,7 @@ def verify_command(
             status |= _print(("ok" if good else "FAIL", text))
         if mutation:
             try:
-                for finding in _play(mutation, mutant_seeds, only, survivors):
+                for finding in _play(mutation, mutant_seeds or _usual_mutant_seeds(lab), only, survivors):
                     status |= _print(finding)
             except UnfairReference as error:
                 status |= _print(("FAIL" if mutation.has_bar or mutants_only else "note", f"no mutants: {error}"))
@@ -76,6 +80,10 @@ def verify_command(
 
 def _usual_seeds(lab: Lab) -> int:
     return 200 if lab.scenarios else 1000
+
+
+def _usual_mutant_seeds(lab: Lab) -> int:
+    return lab.hidden if lab.scenarios else SEEDS
 
 
 def _jobs(lab: Lab) -> int:
@@ -117,6 +125,22 @@ def _play(mutation: Mutation, seeds: int, only: Sequence[str], file: Path | None
         entries = f"their entries are in {file}" if file else f"these are their entries:\n{harmless.as_entries(found)}"
         yield "note", f"give each survivor a case, or a reason in {harmless.FILE}; {entries.rstrip()}"
     yield from mutation.report(losses)
+    harmful = [mutant for mutant in losses if mutant not in mutation.harmless]
+    if mutation.lab.scenarios and harmful and earlier is None:  # earlier survivors are no fair sample
+        yield "note", _chance_to_survive(mutation.lab, seeds, len(found), len(harmful))
+
+
+def _chance_to_survive(lab: Lab, seeds: int, survived: int, harmful: int) -> str:
+    """Each mutant was graded once, so the share of the survivors is the likelihood for one that is drawn at random."""
+    likelihood = likelihoods.of_share(survived, harmful)
+    grades = f"grades of {seeds} seeds and the search" if lab.search else f"grades of {seeds} seeds"
+    bound = percent(likelihood.bound)
+    if not survived:
+        allowed = f"{counted(harmful, 'mutant')} cannot rule out {bound}"
+        return f"chance: no sign that a mutant keeps all points in {grades}; {allowed}"
+    remedy = "if a survivor does harm, raise `search` or `hidden`, or give a trial a longer run or a higher `rate`"
+    found = f"a mutant keeps all points in {percent(likelihood.estimate)} of {grades} (at most {bound})"
+    return f"chance: {found}; {remedy}"
 
 
 def _loss_of(mutation: Mutation, seeds: int, player: Solution, mutant: Mutant) -> Loss | str | None:

@@ -1,15 +1,15 @@
 """Does a lab grade fairly: full points for the reference, none for the skeleton, each wrong solution caught?"""
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import replace
-from itertools import chain
 from math import gcd
 from statistics import median
 
-from capstan.course.labs import grading
+from capstan.course.labs import grading, likelihoods
 from capstan.course.labs.definition import OTHER_RULES, Lab, WrongSolution, edited
+from capstan.course.labs.likelihoods import percent
 from capstan.course.labs.process.client import SolutionProcess
 from capstan.course.labs.process.parallel import in_order
 from capstan.course.labs.scenarios import preparing
@@ -17,8 +17,14 @@ from capstan.course.labs.scenarios.handed_out import entry_points
 from capstan.course.labs.search import explore
 from capstan.course.labs.simulation import Solution
 from cluster.base.errors import UsageError
+from cluster.base.wording import counted
 
 CAUGHT_SHARE = 0.95
+MOST_CHANCE_LOSS = 0.01
+"""A lab of scenarios may cost a correct solution points in this share of its grades."""
+_MORE_ANSWERS = (
+    "give the trial a longer run or its workload a higher `rate`, and faults that hit every correct solution"
+)
 SEARCHED_SETS = 4
 """The search differs between students only in their parameters, so a few of them are enough."""
 _REWORDED = {
@@ -37,6 +43,7 @@ Line = tuple[bool, str]
 
 def verify(lab: Lab, seeds: int, sets: int, jobs: int = 1) -> Iterator[Line]:
     """Each seed and each set is another student's, with other parameters."""
+    preparing.require_portable(lab)
     place = f"{lab.folder / 'wrong.yaml'}"
     for name, wrong in lab.wrong.items():
         _validate(lab, wrong, f"{place}: {name}")
@@ -108,15 +115,20 @@ def _play_reference(solution: Solution, seed: int) -> list[grading.Played]:
 def _reference(lab: Lab, process: SolutionProcess, seeds: int, jobs: int = 1) -> Iterator[Line]:
     tally = grading.Tally(lab)
     figures: dict[str, list[float | str]] = {name: [] for name in lab.questions}
+    sample = []
     with closing(in_order(Solution(lab, {}, {}, process, jobs=jobs), _play_reference, range(seeds))) as results:
-        for played in chain.from_iterable(results):
-            tally.add(played)
-            for name, value in played.figures.items():
-                figures.setdefault(name, []).append(value)
+        for seed, trials in enumerate(results):
+            sample.append(trials)
+            for played in trials:
+                tally.add(played)
+                for name, value in played.figures.items():
+                    figures.setdefault(name, []).append(value)
             if tally.error:
-                yield False, f"reference, student and seed {played.seed}: {tally.error}"
+                yield False, f"reference, student and seed {seed}: {tally.error}"
                 return
     yield from _points_of_reference(lab, tally, seeds)
+    if lab.scenarios:
+        yield _chance_loss(lab, sample)
     if lab.questions or not lab.scenarios:
         yield from _figures(lab, figures, seeds)
 
@@ -132,8 +144,20 @@ def _points_of_reference(lab: Lab, tally: grading.Tally, seeds: int) -> Iterator
     if not lost:
         yield True, f"reference: full points on {seeds} seeds"
     for name, held in tally.seldom_judged() if lab.scenarios and not lost else ():
-        remedy = "a student whose seeds all miss it would get no points for it"
-        yield False, f"reference: only {held} of {seeds} seeds test {_for_teacher(lab, name)}; {remedy}"
+        yield False, f"reference: only {held} of {seeds} seeds test {_for_teacher(lab, name)}; {_MORE_ANSWERS}"
+
+
+def _chance_loss(lab: Lab, sample: Sequence[Sequence[grading.Played]]) -> Line:
+    loss = likelihoods.chance_loss(lab, sample)
+    estimate, bound = loss.likelihood.estimate, percent(loss.likelihood.bound)
+    grades = f"grades of {lab.hidden} seeds"
+    if not loss.check:
+        allowed = f"{counted(len(sample), 'seed')} cannot rule out {bound}, and more --seeds lower that bound"
+        return True, f"chance: no sign that a correct solution loses a point in {grades}; {allowed}"
+    is_broken = any(loss.check in played.failures for trials in sample for played in trials)
+    remedy = "mend the reference, or loosen that check or its `share`" if is_broken else _MORE_ANSWERS
+    found = f"a correct solution loses a point in {percent(estimate)} of {grades} (at most {bound})"
+    return estimate <= MOST_CHANCE_LOSS, f"chance: {found}, mostly at {_for_teacher(lab, loss.check)}; {remedy}"
 
 
 def _figures(lab: Lab, figures: Mapping[str, list[float | str]], seeds: int) -> Iterator[Line]:
@@ -187,6 +211,7 @@ def _catch(solution: Solution, wrong: WrongSolution, student: int) -> Line:
     # Labs keep their costly cases for seeds that are multiples of small numbers, so those follow the first seed.
     seeds[1:] = sorted(seeds[1:], key=lambda seed: -gcd(seed, 240))
     trials: list[str] = []
+    tally = grading.Tally(solution.lab)
     for seed in seeds:
         for sim in grading.play(solution, seed, stop_at=wrong.check, trials=trials):
             paid = (f for f in sim.failures.values() if wrong.check == (f.rule if f.rule in checks else OTHER_RULES))
@@ -197,4 +222,9 @@ def _catch(solution: Solution, wrong: WrongSolution, student: int) -> Line:
                 break
             if sim.error:
                 return False, sim.error
+            tally.add(sim)
+    if solution.lab.scenarios and not failed:  # hosts that answer too little break no check, and lose its points
+        score = next(each for each in tally.scores(hidden=True) if each.name == wrong.check)
+        if not score.passed:
+            return _says(wrong, score.reason), score.reason
     return False, "it keeps its points"
