@@ -283,7 +283,7 @@ def _students_in(only: HandIn, roster: Roster | None) -> list[HandIn]:
 def _common_lab(submissions: Sequence[Submission], *, is_for_platform: bool) -> Lab:
     """Returns the shipped lab that all hand-ins name. A hand-in must not bring the lab that it is graded by.
 
-    A platform shows a mark without the lab's name, so nobody would see that a lone hand-in named an easier one."""
+    A platform shows a mark without the lab's name, so a single hand-in could name an easier lab unnoticed."""
     stated = [submission.lab for submission in submissions if submission.lab]
     if is_for_platform and len(stated) == 1:
         raise UsageError("one hand-in alone must not choose the lab for a platform's mark", remedy="give --lab")

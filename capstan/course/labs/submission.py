@@ -70,7 +70,7 @@ class Submission:
         return replace(self, owner=owner), self.student if is_own else owner
 
     def shows_parameters(self, student: str) -> bool:
-        """Returns whether nobody has named the student, so that only the solution can tell its parameters."""
+        """Returns whether the student has no known name, so that only the solution shows its parameters."""
         return self.anonymous and not self.owner and student == self.student
 
     def options(self, lab: Lab, student: str) -> list[str]:
@@ -103,7 +103,7 @@ class Submission:
         return ""
 
     def parameters(self, lab: Lab, student: str) -> dict[str, Any]:
-        """Returns the student's parameters. If nobody names the student, they are those in the solution's constants."""
+        """Returns the student's parameters. Without a known name, they are those in the solution's constants."""
         return {**lab.parameters_of(student), **self.known_parameters(lab, student)}
 
     def known_parameters(self, lab: Lab, student: str) -> dict[str, Any]:

@@ -52,14 +52,14 @@ def rows_of(
 ) -> list[Row]:
     """Returns a row for each hand-in or each member of its team, and then one for each student without a hand-in.
 
-    The roster says who the authors are, or `members` does for a single hand-in. Without both, or with `trusts_names`,
+    The roster names the authors, or `members` does for a single hand-in. Without both, or with `trusts_names`,
     each hand-in is graded under the name that it states."""
     rows = []
     for hand_in in hand_ins:
         submission = submission_of(hand_in, lab)
         row = Row(hand_in, submission, submission.student, notes=["handed in late"] * hand_in.late)
         if members:
-            # The order in which a platform lists a team may depend on who has handed in.
+            # The order in which a platform lists a team may depend on the member that has handed in.
             row.submission, row.student = submission.assigned(min(members), members)
         elif roster:
             _enter(row, hand_in, submission, roster, trusts_names=trusts_names)

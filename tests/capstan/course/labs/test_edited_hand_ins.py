@@ -133,7 +133,7 @@ def test_the_hidden_seeds_are_those_of_the_login_however_a_folder_spells_it(lab,
 
 
 @pytest.mark.usefixtures("started")
-def test_a_teacher_is_told_of_a_folder_under_another_name_and_can_trust_it(lab):
+def test_grade_warns_of_a_folder_under_another_name_and_can_trust_the_name(lab):
     laptop = with_other_parameters(f"laptop{number}" for number in range(9))
     edit("Ada", "student", laptop)
     solve("Ada", "6", laptop)

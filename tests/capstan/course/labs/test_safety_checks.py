@@ -56,7 +56,7 @@ def test_a_lost_write_is_costly_in_a_lab_that_marks_nothing(lab):
     assert "ada: 50 of 100 points" in lab("grade ada --lab mine --key key --rubric points", 1)
 
 
-def test_a_teacher_is_told_if_no_check_is_one_of_safety(lab):
+def test_grade_warns_if_no_check_is_one_of_safety(lab):
     write_lab()
     change("mine/lab.yaml", "safety: true", "safety: false")
     for name in ("linearizable", "few_keys"):
