@@ -4,9 +4,8 @@ A lab's grader sends the files of a trial to the solution's process, which may n
 the path under which they are mounted here, and runs as it does with files.
 """
 
-import ast
 import builtins
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -21,11 +20,9 @@ class MemoryFolder:
 
     files: Mapping[str, str]
     prefix: str
-    check_source: Callable[[ast.Module, str], None] | None = None
-    """Gets the syntax tree and the name of each file that is about to run, and may raise UsageError."""
     import_library: Callable[..., Any] = builtins.__import__
-    count_message: Callable[[], None] = lambda: None
-    """Is called for each message of a host, and may raise UsageError."""
+    run_host: Callable[[Any, Any], Awaitable[None]] | None = None
+    """It takes the place of the component for hosts of this folder, whose code then never runs in this process."""
     input_of: Callable[[str, Any], Any] = lambda function, given: given
     """Returns what a check or a generator gets. Its first argument is that one's "FILE.py:FUNCTION"."""
 

@@ -2,13 +2,15 @@
 
 import asyncio
 import traceback
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 from cluster.base.errors import StatusError
 from cluster.base.files.inputs import NO_FILES, Inputs, from_texts
+from cluster.base.memory_folders import mounted_at
 from cluster.base.printable import printable
 from cluster.config.added_hosts import PRINTED, TASK_ENDED, TRACEBACK, AddedHosts
 from cluster.own_hosts import face, watchdog
@@ -33,6 +35,8 @@ class Config:
 def check_files(added: Mapping[str, AddedHosts], inputs: Inputs | None = None) -> None:
     """Executes the files without a host, so that a mistake shows before anything is started. Raises UsageError."""
     for hosts in added.values():
+        if _runner_of(hosts.file) is not None:
+            continue
         guard = Guard(float, lambda error: None)
         program = Program(
             hosts.file, guard, lambda text: None, float, inputs.program(hosts.file) if inputs else NO_FILES
@@ -42,7 +46,15 @@ def check_files(added: Mapping[str, AddedHosts], inputs: Inputs | None = None) -
 
 async def run(host: Host, config: Config) -> None:
     """Ends only with an OwnCodeError. After the function has returned, its tasks go on."""
-    await _Boot(host, config).run()
+    if runner := _runner_of(config.file):
+        await runner(host, config)
+    else:
+        await _Boot(host, config).run()
+
+
+def _runner_of(file: str) -> Callable[[Host, Config], Awaitable[None]] | None:
+    folder = mounted_at(Path(file).parent)
+    return None if folder is None else folder.run_host
 
 
 class _Boot:

@@ -7,7 +7,7 @@ from cluster.own_hosts.limits import DISK, Piles
 from cluster.world import host as world
 
 _NAME = re.compile(r"\w[\w.-]{0,99}", re.ASCII)
-_FOLDER = "own/"
+FOLDER = "own/"
 """Keeps the user's names apart from those of a component whose host this was before."""
 _BLOCK = 4096
 """Each file counts as at least so many bytes."""
@@ -18,7 +18,7 @@ class Disk:
 
     def __init__(self, disk: world.Disk, piles: Piles) -> None:
         self._disk, self._piles = disk, piles
-        self._sizes = {path: disk.size(path) for path in disk.names(_FOLDER)}
+        self._sizes = {path: disk.size(path) for path in disk.names(FOLDER)}
         self._total = sum(max(size, _BLOCK) for size in self._sizes.values())
 
     def read(self, name: str) -> bytes:
@@ -58,7 +58,7 @@ class Disk:
 def _path(name: str) -> str:
     if not isinstance(name, str) or not _NAME.fullmatch(name):
         raise UsageError(f"{name!r} is no name for a file", remedy="use up to 100 letters, digits, `_`, `-` and `.`")
-    return _FOLDER + name
+    return FOLDER + name
 
 
 def _bytes(data: bytes) -> bytes:

@@ -175,7 +175,7 @@ class Host:
         raise UsageError(f"there is no peer {name!r}", remedy=_nearest(name, self._hosts))
 
     def _send(self, to: str, kind: str, body: Any, answers: int = 0, timeout: float = 0.0) -> int:
-        self._guard.count_message()
+        self._guard.count_output()
         self._piles.add_sent(kind, _size_of_body(body))
         if kind not in self._sent_at and len(self._sent_at) < _KINDS_REMEMBERED:
             self._sent_at[kind] = own_line()

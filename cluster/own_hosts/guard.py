@@ -53,8 +53,6 @@ class Guard:
         self._stopped: Exception | None = None
         self.on_tasks: Callable[[int], None] = lambda count: None
         """The guard calls this with the number of tasks whenever one has started."""
-        self.on_message: Callable[[], None] = lambda: None
-        """The guard calls this for each message, and ends the host if it raises UsageError."""
 
     def stop(self, error: Exception) -> None:
         """Makes each further round, task and callback of this boot fail with the error. Any thread may call it."""
@@ -93,13 +91,6 @@ class Guard:
         if self._outputs.add() > MOST_IN_A_SECOND:
             text = f"this host has made over {MOST_IN_A_SECOND:,} messages, records and printed lines in a second"
             self.refuse(text, "look for a loop without a pause, or for messages that multiply")
-
-    def count_message(self) -> None:
-        self.count_output()
-        try:
-            self.on_message()
-        except UsageError as error:
-            self.refuse(error.args[0], error.remedy)
 
     def discard(self, result: object) -> None:
         """Takes the result of a call that is a statement. Python would only warn of a coroutine, and go on."""

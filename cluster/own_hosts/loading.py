@@ -37,11 +37,8 @@ def file_beside(folder: Path, module: str, kept: Files = NO_FILES) -> Path | Non
 
 
 @lru_cache(maxsize=64)
-def _compiled(file: str, source: bytes, check: Callable[[ast.Module, str], None] | None) -> CodeType:
-    tree = ast.parse(source, file)
-    if check is not None:
-        check(tree, Path(file).name)
-    return compile(guarded(tree), file, "exec", dont_inherit=True)
+def compiled(file: str, source: bytes) -> CodeType:
+    return compile(guarded(ast.parse(source, file)), file, "exec", dont_inherit=True)
 
 
 class Program(UserModules):
@@ -55,8 +52,6 @@ class Program(UserModules):
         super().__init__("capstan_own_", {GUARD: guard, "print": self._print, "input": _refuse_input})
         self._path, self._kept = Path(file), kept
         self._folder = memory_folders.mounted_at(self._path.parent)
-        if self._folder is not None:
-            guard.on_message = self._folder.count_message
         self._guard, self._write, self._now = guard, write, now
         self._sources: dict[str, list[str]] = {}
         self._texts: dict[str, bytes] = {}
@@ -114,7 +109,7 @@ class Program(UserModules):
         source = self._texts[file] = memory_folders.read_bytes(path, self._kept)
         note_source(file, source)
         self._sources[file] = [line.decode(errors="replace") for line in source.splitlines()]
-        return _compiled(file, source, self._folder and self._folder.check_source)
+        return compiled(file, source)
 
     def _import_library(self, name: str, *arguments: Any) -> Any:
         importer = builtins.__import__ if self._folder is None else self._folder.import_library

@@ -26,6 +26,8 @@ from capstan.course.labs.untested_seeds import ALL_SEEDS, Dodge, Evidence, furth
 QUESTION_POINTS = 2
 _SEARCH_SECONDS = 60
 """The CPU that a solution may use in the search. The references need a fifteenth of it."""
+_MOST_SEEDS_APART = 3
+"""One seed of each whole check is played again with a process for each start of a host, and so many of a grade."""
 TOLERANCE = answer_sheets.TOLERANCE
 
 
@@ -241,6 +243,12 @@ class Tally:
             return len(self._seeds)
         return len(self._judged.get(name, ())) + len(self._undecided.get(name, ()))
 
+    def compare(self, first: Sequence[Simulation], second: Sequence[Simulation]) -> None:
+        """Takes two traced runs of one seed. The solution is stopped if they differ."""
+        if not self.error and (error := first[-1].error or second[-1].error or difference(first, second)):
+            self.error, self.error_seed = error, first[-1].seed
+            self.error_trial = next((sim.trial for sim in (first[-1], second[-1]) if sim.error), "")
+
     def search(self, solution: Solution, factor: float) -> explore.Outcome | None:
         """Runs the search and counts its failure, unless the solution has no points to lose."""
         if not (factor and self._lab.search) or self.error or not self._held(self._lab.requires):
@@ -350,8 +358,28 @@ def difference(first: Sequence[Simulation], second: Sequence[Simulation]) -> str
             at = next(n for n, (a, b) in enumerate(zip_longest(one, other)) if a != b)
             shown = [one_line(text[max(0, at - 40) : at + 30]) for text in (one, other)]
             where = " ".join(one.partition("(")[0].split())
-            return f"two runs of one seed differ at {where}: {shown[0]!r}, then {shown[1]!r}; does it depend on id()?"
+            causes = "does it depend on id(), or do its hosts share memory, as in a module of the library?"
+            return f"two runs of one seed differ at {where}: {shown[0]!r}, then {shown[1]!r}; {causes}"
     return ""
+
+
+def _play_apart(solution: Solution, tally: Tally, seeds: Sequence[int]) -> None:
+    """Plays these seeds of a lab of cores with a process for each start of a host, and then as usual with one for all.
+
+    The first way counts like any seed, and a difference between the two is an error. It is too slow for all seeds."""
+    with solution.process.sibling() as process:  # it has run none of the student's code
+        solution = replace(solution, process=process)
+        process.ask("keep_apart", True)
+        runs: dict[int, list[Simulation]] = {}
+        for seed in seeds:
+            runs[seed] = list(play(solution, seed, traced=True))
+            if runs[seed][-1].error:
+                return tally.add(runs[seed][-1])
+        process.ask("keep_apart", False)
+        for seed, apart in runs.items():
+            tally.compare(list(play(solution, seed, traced=True)), apart)
+            for sim in apart:
+                tally.add(sim)
 
 
 def score_questions(lab: Lab, run: Sequence[Simulation], answers: Mapping[str, Any]) -> Iterator[Score]:
@@ -398,10 +426,10 @@ def grade(
     own: list[Simulation] = []
     if not tally.error:
         own = list(play(solution, own_seed(student), traced=True))
-        again = list(play(solution, own_seed(student), traced=True))
-        if error := own[-1].error or again[-1].error or difference(own, again):
-            tally.error_trial = next((sim.trial for sim in (own[-1], again[-1]) if sim.error), "")
-            tally.error, tally.error_seed, own = error, own_seed(student), []
+        tally.compare(own, list(play(solution, own_seed(student), traced=True)))
+    sample = min(_MOST_SEEDS_APART, len(seeds) // min(lab.public, lab.hidden))
+    if sample and not tally.error and not lab.scenarios:  # the hosts of a scenario are always apart
+        _play_apart(solution, tally, seeds[-sample:])
     outcome = tally.search(solution, search)
     scores = [*tally.scores(hidden=solution.hidden), *score_questions(lab, [] if tally.error else own, answers)]
     notes = list(dict.fromkeys(tally.notes))

@@ -1,6 +1,6 @@
 """What a solution must not do, found as it happens and named by its line.
 
-They catch mistakes. They are no sandbox: code that wants to get round them can.
+They catch mistakes. Code that gets round them meets the kernel: see `isolation` and `seal`.
 """
 
 import contextlib
@@ -18,7 +18,7 @@ from collections.abc import Callable
 from pathlib import Path
 from pkgutil import resolve_name
 from types import FrameType
-from typing import Any, NoReturn, Protocol
+from typing import Any, NoReturn
 
 from capstan.course.labs.process.modules import PREFIX
 from capstan.course.labs.process.signals import SHELL_OFFSET
@@ -44,6 +44,7 @@ _INSTALLED = (
 )
 _OTHER_EVENTS = {
     "ctypes.dlopen": "loads native code: a solution is Python",
+    "ctypes.dlsym": "calls native code: a solution is Python",
     "builtins.input": "waits for input: there is no terminal",
     "builtins.breakpoint": "starts a debugger: there is no terminal; print, and read the trace of `--seed`",
 }
@@ -52,19 +53,15 @@ GIVEN = "given/"
 """The file names in the code that a lab gives beside the solution begin with this."""
 
 
-class Watch(Protocol):
-    """Follows the runs of a lab of scenarios, in which one request makes many calls of the solution."""
-
-    def progress(self) -> object:
-        """Returns a value that stays the same during one call."""
-
-    def overrun(self, used: float) -> str:
-        """Returns why the run has to be stopped now that the process has `used` so many seconds of CPU, or ""."""
+def too_slow(most: float, used: float) -> str:
+    """Returns why a run has to be stopped that may use `most` seconds of CPU, or ""."""
+    return f"too slow: one run has taken {most:g} s of CPU; is a timer far too short?" if used > most else ""
 
 
 _read_clock = time.clock_gettime
 _thread_time = time.thread_time
 _set_limit = resource.setrlimit
+_write = os.write
 _PROFILING_CLOCK = -8
 """Linux's number for the CPU time of this process as the timer interrupt samples it."""
 
@@ -86,8 +83,6 @@ def _likely_cause() -> str:
 def _place(frame: FrameType | None, *, unless_in: tuple[str, ...] = ()) -> str:
     """The innermost line of the solution; "" if there is none, or if it has called one of the modules `unless_in`."""
     while frame is not None and frame.f_globals.get("__name__") not in unless_in:
-        if unless_in and frame.f_code.co_filename.startswith(GIVEN):  # a rule is asked within the solution's `show`
-            break
         if frame.f_code.co_filename.startswith(PREFIX):
             return f"{frame.f_code.co_filename.removeprefix(PREFIX)}:{frame.f_lineno}"
         frame = frame.f_back
@@ -132,23 +127,15 @@ class Guards(io.TextIOBase):
         self._used = 0.0
         self._unreported = 0.0
         self._counted_until = _thread_time()
-        self.watch: Watch | None = None
-        """It is set while scenarios run. The solution can then cause a call from the event loop, without a line."""
-        self._progress: object = None
+        self.overrun: Callable[[float], str] | None = None
+        """It is set while scenarios run. It takes the CPU seconds so far, and returns why the run must stop, or "".
+
+        The solution can then cause a call from the event loop, without a line."""
         self.ticks_in_call = 0
         self.printed: list[str] = []
         self.printed_in_run = 0
 
     def install(self) -> None:
-        for limit, value in (
-            (resource.RLIMIT_AS, MEMORY_BYTES),
-            (resource.RLIMIT_CPU, self._seconds + GRACE_SECONDS),
-            (resource.RLIMIT_FSIZE, 0),
-            (resource.RLIMIT_CORE, 0),
-            (resource.RLIMIT_NPROC, 0),
-        ):
-            with contextlib.suppress(ValueError, OSError):  # it is lower already, or this system lacks it
-                resource.setrlimit(limit, (value, value))
         for kind in FORBIDDEN:
             for function in kind.functions:
                 owner, _, name = function.rpartition(".")
@@ -158,12 +145,25 @@ class Guards(io.TextIOBase):
         self._guard_signals()
         faulthandler.enable()
         faulthandler.register(signal.SIGXCPU, chain=True)
-        self._extend_cpu_limit()
         sys.dont_write_bytecode = True
         sys.stdout = sys.stderr = self
         sys.addaudithook(self._audit)
         sys.meta_path.insert(0, self)
         signal.signal(signal.SIGPROF, self._tick)
+
+    def limit(self) -> None:
+        """Limits the resources of this process, which can start no other from now on."""
+        for limit, value in (
+            (resource.RLIMIT_AS, MEMORY_BYTES),
+            (resource.RLIMIT_CPU, self._seconds + GRACE_SECONDS),
+            (resource.RLIMIT_FSIZE, 0),
+            (resource.RLIMIT_CORE, 0),
+            (resource.RLIMIT_NPROC, 0),
+        ):
+            with contextlib.suppress(ValueError, OSError):  # it is lower already, or this system lacks it
+                _set_limit(limit, (value, value))
+        self._counted_until = _thread_time()
+        self._extend_cpu_limit()
         signal.setitimer(signal.ITIMER_PROF, TICK_SECONDS, TICK_SECONDS)
 
     def write(self, text: str) -> int:
@@ -184,6 +184,15 @@ class Guards(io.TextIOBase):
         self._used += seconds
         return self._used <= self._seconds
 
+    def add_seconds(self, seconds: float) -> None:
+        """Counts the CPU time of a fork as this process's own."""
+        self._used += seconds
+        self._unreported += seconds
+
+    def require_time_left(self, place: str = "") -> None:
+        if self._used > self._seconds:
+            self._exhausted(f"{place}too slow: all runs together may take {self._seconds} s of CPU")
+
     def find_spec(self, name: str, path: object, target: object = None) -> None:
         """Sees every import first, also that of a compiled module, for which no file is opened. It finds nothing."""
         if name.partition(".")[0] in _OWN_PACKAGES and _imports_directly(sys._getframe(1)):
@@ -192,7 +201,7 @@ class Guards(io.TextIOBase):
     def _reason(self, kind: Forbidden | str, function: str = "") -> str:
         if isinstance(kind, str):
             return kind
-        return f"{kind.deed.format(function)}: {kind.in_core if self.watch is None else kind.in_host}"
+        return f"{kind.deed.format(function)}: {kind.in_core if self.overrun is None else kind.in_host}"
 
     def _refuse(self, kind: Forbidden | str, function: str = "") -> None:
         """But not what Python does by itself to import a module, to date a log record or to show a traceback."""
@@ -249,7 +258,7 @@ class Guards(io.TextIOBase):
         if kind is None:
             return
         place = _place(sys._getframe())
-        if place or self.watch is not None:
+        if place or self.overrun is not None:
             self._stop(f"{place or 'a host or a check'}: {self._reason(kind)}")
 
     def _judge_opening(self, path: str, flags: int, frame: FrameType) -> Forbidden | str | None:
@@ -258,7 +267,7 @@ class Guards(io.TextIOBase):
         if path.startswith((PREFIX, GIVEN, "<")) and not os.path.lexists(path):
             return None  # Python looks for the line of a syntax error, in a file that exists only by its name
         if _is_foreign_code(path, frame):
-            return _FOREIGN if self.watch is None or _is_importing(frame) else READ
+            return _FOREIGN if self.overrun is None or _is_importing(frame) else READ
         self._refuse(READ)
         return None if _is_importing(frame) or os.path.realpath(path).startswith(_INSTALLED) else READ
 
@@ -279,21 +288,18 @@ class Guards(io.TextIOBase):
         if not _is_importing(frame):
             self._unreported += seconds
         self._extend_cpu_limit()
-        if self.watch is not None:
-            self._follow(self.watch, frame)
+        if self.overrun is not None:
+            self._follow(self.overrun, frame)
         if not (place := _place(frame, unless_in=("importlib._bootstrap",))):
             return
         self.ticks_in_call += 1
         if self.ticks_in_call * TICK_SECONDS >= CALL_SECONDS:
             self._stop(f"{place}: one call has computed for {CALL_SECONDS:g} s: {_likely_cause()}")
-        if self._used > self._seconds:
-            self._exhausted(f"{place}: too slow: all runs together may take {self._seconds} s of CPU")
+        self.require_time_left(f"{place}: ")
 
-    def _follow(self, watch: Watch, frame: FrameType | None) -> None:
+    def _follow(self, overrun: Callable[[float], str], frame: FrameType | None) -> None:
         """A solution that wakes up all the time spends its CPU in the simulator, where it has no line."""
-        if (progress := watch.progress()) != self._progress:
-            self._progress, self.ticks_in_call = progress, 0
-        if not _is_importing(frame) and (reason := watch.overrun(self._used)):
+        _write(2, b"\n")  # the grader takes a worker that waits for its forks for a silent one
+        if not _is_importing(frame) and (reason := overrun(self._used)):
             self._stop(reason)
-        if self._used > self._seconds:
-            self._exhausted(f"too slow: all runs together may take {self._seconds} s of CPU")
+        self.require_time_left()

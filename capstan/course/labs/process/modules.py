@@ -3,12 +3,13 @@
 import ast
 import sys
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import lru_cache
 from numbers import Number
 from types import CodeType, ModuleType
 from typing import Any
 
-from capstan.course.labs.process.allowed import import_library, shared_state
+from capstan.course.labs.process.allowed import import_library
 from cluster.base.user_modules import UserModules
 
 PREFIX = "solution/"
@@ -16,12 +17,17 @@ PREFIX = "solution/"
 
 
 @lru_cache(maxsize=64)
-def _compile(file: str, text: str, own: tuple[str, ...]) -> tuple[CodeType, dict[str, int]]:
+def _compile(file: str, text: str) -> tuple[CodeType, dict[str, int]]:
     """The code, and the lines of its variables outside of functions."""
     tree = ast.parse(text, PREFIX + file)
-    for line, problem in shared_state(tree, own):
-        raise SyntaxError(problem, (PREFIX + file, line, 0, ""))
     return compile(tree, PREFIX + file, "exec", dont_inherit=True), dict(_variables(tree.body, ""))
+
+
+def compile_ahead(files: Mapping[str, str]) -> None:
+    """Compiles the files without running them, so that no fork of this process has to."""
+    for file, text in files.items():
+        with suppress(Exception):  # it is reported if the file is imported
+            _compile(file, text)
 
 
 def _variables(body: Sequence[ast.stmt], prefix: str) -> Iterator[tuple[str, int]]:
@@ -85,7 +91,7 @@ class Modules(UserModules):
     def _compiled(self, name: str) -> tuple[CodeType, dict[str, int]]:
         if not self._has(name):
             raise ImportError(f"there is no {name}.py")
-        return _compile(f"{name}.py", self._files[f"{name}.py"], tuple(self._files))
+        return _compile(f"{name}.py", self._files[f"{name}.py"])
 
     def _import_library(self, name: str, *arguments: Any) -> Any:
         return import_library(self._allowed, name, *arguments)

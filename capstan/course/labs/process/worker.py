@@ -1,18 +1,22 @@
 """The program in which a solution runs: it answers the grader's requests, one frame each, on stdin and stdout.
 
 An answer is [outcome, value, printed text]. The outcome is "ok", "raised", or "stopped" before the process ends.
-It is "exhausted" if the process ends because its CPU time is used up.
+It is "exhausted" if the process ends because its CPU time is used up. A fork of it for one start of a host answers
+the worker in the same way.
 """
 
 import os
 import sys
 import traceback
 from collections.abc import Callable
+from functools import partial
 from pkgutil import resolve_name
 from typing import Any, NoReturn
 
-from capstan.course.labs.process.guards import MEMORY_BYTES, Guards
-from capstan.course.labs.process.modules import PREFIX, Modules
+from capstan.course.labs.process.forks import Fork, Forks
+from capstan.course.labs.process.guards import MEMORY_BYTES, Guards, too_slow
+from capstan.course.labs.process.modules import PREFIX, Modules, compile_ahead
+from capstan.course.labs.process.seal import seal
 from capstan.course.labs.process.states import States
 from capstan.course.labs.process.values import NonsenseError, decode, encode, reader, readers
 from cluster.base.errors import UsageError
@@ -27,34 +31,69 @@ class Worker:
         os.dup2(2, 1)
         self._guards = Guards(self._stop, seconds, lambda reason: self._stop(reason, "exhausted"))
         self._states: States | None = None
+        self._forked: dict[int, Fork] = {}
+        self._is_apart = False
         self.begin({}, [])
+        self._guards.install()
+        private = self._requests.fileno(), self._answers.fileno()
+        self._forks = Forks(self._guards, private, self._perform, self._serve_as_fork, self._stop)
 
     def serve(self) -> NoReturn:
-        self._guards.install()
-        while (frame := read_frame(self._requests)) is not None:
-            verb, *args = decode(frame)
-            self._guards.ticks_in_call = 0
+        self._guards.limit()
+        while True:
+            request = self._next_request()
             try:
-                self._answer("ok", getattr(self, verb)(*args))
+                self._answer("ok", self._perform(request))
             except BaseException as error:
                 if isinstance(error, MemoryError):
                     self._hosts.clear()
                     self._states = None
                     traceback.clear_frames(error.__traceback__)
                 self._answer("raised", describe(error))
-        os._exit(0)
+
+    def _serve_as_fork(self, requests: int, answers: int) -> NoReturn:
+        for pipe, file in ((requests, self._requests), (answers, self._answers)):
+            os.dup2(pipe, file.fileno())
+            os.close(pipe)
+        seal()
+        self.serve()
+
+    def _next_request(self) -> list[Any]:
+        if (frame := read_frame(self._requests)) is None:
+            os._exit(0)
+        self._guards.ticks_in_call = 0
+        request: list[Any] = decode(frame)
+        return request
+
+    def _perform(self, request: list[Any]) -> Any:
+        return getattr(self, request[0])(*request[1:])
+
+    def keep_apart(self, is_apart: bool) -> None:
+        """Says whether each start of a host that is a core gets a process of its own from now on."""
+        self._is_apart = is_apart
 
     def begin(self, files: dict[str, str], allowed: list[str]) -> None:
         self._files, self._allowed = files, allowed
         self._hosts: dict[int, tuple[Any, Modules]] = {}
         self._states = None
         self._guards.printed_in_run = 0
+        while self._forked:
+            self._forked.popitem()[1].end()
 
     def call(self, handle: int, shell: str, name: str, args: list[Any]) -> Any:
+        if self._is_apart:
+            if handle not in self._forked:
+                self._forked[handle] = self._forks.start("_prepare_cores", self._files, self._allowed, shell)
+            return self._forked[handle].ask("call", handle, shell, name, args)
         if handle not in self._hosts:
             modules = Modules(self._files, self._allowed, handle)
             self._hosts[handle] = resolve_name(shell)(modules.load), modules
         return _invoke(self._hosts[handle][0], name, args)
+
+    def _prepare_cores(self, files: dict[str, str], allowed: list[str], shell: str) -> None:
+        self.begin(files, allowed)
+        resolve_name(shell)
+        compile_ahead(files)
 
     def _begin_search(self, files: dict[str, str], allowed: list[str], exact: bool) -> None:
         self.begin(files, allowed)
@@ -76,9 +115,25 @@ class Worker:
 
         verbs: dict[str, Callable[..., Any]] = {"play": judging.play, "search": findings.search}
         verbs |= {"explain_seed": findings.explain_seed, "explain_order": findings.explain_order}
-        trial = MountedTrial(reader(Setup, "the trial")(setup))
-        with trial.entered(self._guards):
+        trial = MountedTrial(reader(Setup, "the trial")(setup), self._forks)
+        with trial.entered():
             return verbs[verb](trial, *arguments)
+
+    def _prepare_hosts(self, files: dict[str, str], allowed: list[str], modules: list[str]) -> None:
+        from capstan.course.labs.scenarios import host_process
+
+        host_process.prepare(files, allowed, modules)
+
+    def _run_host(self, start: bytes, seconds: float, turn: list[Any]) -> NoReturn:
+        """Runs one start of a scenario's host in this fork, with so many `seconds` of CPU."""
+        from capstan.course.labs.scenarios import host_process
+
+        def exchange(value: Any) -> list[Any]:
+            self._answer("ok", value)
+            return self._next_request()
+
+        self._guards.overrun = partial(too_slow, seconds)
+        host_process.HostProcess(start, exchange).serve(turn)
 
     def take_seconds(self) -> float:
         return self._guards.take_seconds()

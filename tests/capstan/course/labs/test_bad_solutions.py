@@ -8,6 +8,7 @@ import pytest
 from capstan.cli import exit_status
 from capstan.course.labs import grading
 from capstan.course.labs.definition import edited, shipped_lab
+from capstan.course.labs.isolation import Isolation
 from capstan.course.labs.process import client
 from capstan.course.labs.process.client import SolutionError, SolutionProcess
 from capstan.course.labs.simulation import Solution
@@ -53,7 +54,6 @@ def grade():
         ("open('FOLDER/key')", "reads a file"),
         ("for _ in range(3000): print('x' * 1000)", "prints more than 1 MiB"),
         ("bytes(2 << 30)", "needs more than 1 GiB"),
-        ("import sys; sys.leader = 1", "does not import: `sys.leader` would be shared between hosts"),
         ("while now: now += 1", "one call has computed for 2 s"),
         ("sum(range(10**10))", "one call does not return"),
     ],
@@ -103,9 +103,13 @@ def test_what_cannot_be_judged_has_no_points(grade, old, new, reason):
         "import runpy; runpy.run_path('FILE')",
     ],
 )
-def test_a_solution_that_loads_a_reference_has_no_points(grade, line):
-    file = shipped_lab("2").folder / "reference" / "raft.py"
-    result = grade({TICK: f"{TICK}        {line.replace('FILE', str(file))}\n"})
+def test_a_solution_that_loads_a_reference_has_no_points(line):
+    lab = shipped_lab("2")
+    file, parameters = lab.folder / "reference" / "raft.py", lab.parameters_of("ada")
+    change = {TICK: f"{TICK}        {line.replace('FILE', str(file))}\n"}
+    files = edited(lab.files("reference", parameters), change, "test")
+    with SolutionProcess(300, Isolation(unconfined=True)) as process:  # only then is the file there to be loaded
+        result = grading.grade(Solution(lab, files, parameters, process), "ada", [0], {})
     assert re.match(r"raft.py:\d+: loads a reference", result.error)
     assert result.points == 0
 
@@ -135,7 +139,7 @@ def test_silence_ends_the_process(monkeypatch):
 def test_all_its_processes_end_with_it(tmp_path):
     os.mkfifo(tmp_path / "held")
     script = f'(sleep 100; echo outlived) > "{tmp_path}/held" & exec "$@"'
-    with SolutionProcess(60, ["sh", "-c", script, "sh"]) as process:
+    with SolutionProcess(60, Isolation(("sh", "-c", script, "sh"))) as process:
         process.ask("begin", {}, [])
         held = (tmp_path / "held").open()
     with held:
@@ -144,5 +148,5 @@ def test_all_its_processes_end_with_it(tmp_path):
 
 @pytest.mark.parametrize("wrap", ["false", "./no-such-program"])
 def test_a_broken_wrapper_is_no_grade(wrap):
-    with SolutionProcess(60, [wrap]) as process, pytest.raises(UsageError, match="--wrap: no process"):
+    with SolutionProcess(60, Isolation((wrap,))) as process, pytest.raises(UsageError, match="--wrap: no process"):
         process.ask("begin", {}, [])
