@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from capstan.checkers.checker import Check, Finding, Needs, PodChoice, nothing_to_check
 from capstan.checkers.clients.acknowledged import is_acknowledged_write
-from capstan.checkers.failover.delays import Delays, heard_until
+from capstan.checkers.failover.delays import Delays, last_arrival
 from capstan.checkers.failover.elections import Election, leader_at, leader_elections
 from capstan.checkers.failover.leaderships import leaderships_of
 from capstan.checkers.failover.lost_hosts import (
@@ -300,7 +300,7 @@ def _check_workload_failover(run: Run, selector: PodSelector, options: Options, 
     for fault in run.strikes:
         for loss, noticed in _node_losses(run, fault):
             renewals = _renewals(run, loss.name)
-            renewed = max((time for time in renewals if time <= heard_until(run, loss)), default=loss.since)
+            renewed = max((time for time in renewals if time <= last_arrival(run, loss)), default=loss.since)
             timeline = _timeline(run, selector, options, loss, is_announced=noticed is not None)
             if not timeline.to_move or (loss.name, renewed) in judged:  # a node that is away cannot be lost again
                 continue

@@ -57,7 +57,7 @@ class Delays:
         return found
 
 
-def heard_until(run: Run, loss: Loss) -> float:
+def last_arrival(run: Run, loss: Loss) -> float:
     """Returns until when a lost node's writes may have arrived. If it only cannot receive, its next one still does."""
     return min(loss.since + timing_of(run).node_lease_renew + SLACK, loss.until)
 
@@ -66,7 +66,7 @@ def _last_status(run: Run, loss: Loss) -> float:
     """Returns when the node last reported its status. The controller takes that for a heartbeat too."""
     own = (event for event in observer_events(run, "Node") if meta.name_of(event.object) == loss.name)
     firsts: dict[object, float] = {}
-    for event in (each for each in own if each.time <= heard_until(run, loss)):
+    for event in (each for each in own if each.time <= last_arrival(run, loss)):
         firsts.setdefault((meta.condition(event.object, "Ready") or {}).get("lastHeartbeatTime"), event.time)
     return max(firsts.values(), default=0.0)
 
