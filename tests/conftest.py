@@ -19,6 +19,7 @@ from capstan.cli.command_server import client as command_client
 from cluster.base import compiled
 from cluster.base.files import state_search
 from cluster.proc.platform import can_fork_safely
+from cluster.proc.sandbox import jail
 from tests import examples, lanes
 
 pytest_plugins = [
@@ -58,6 +59,8 @@ def pytest_configure(config: pytest.Config) -> None:
     # A test sees only the clusters of its own folder, and notes none in the home folder.
     os.environ[state_search.ROOT_VARIABLE] = os.devnull
     os.environ["CAPSTAN_OVERLOAD"] = "ignore"  # the tests keep the machine busy for each other
+    if jail.unavailable():
+        os.environ["CAPSTAN_UNCONFINED"] = "1"  # or `lab grade` would refuse the tests' own hand-ins
     if hasattr(config, "workerinput") and "jemalloc" in os.environ.get("LD_PRELOAD", ""):
         # The Makefile's allocator is for the workers only. The programs that tests start run as they do for a user.
         for name in ("LD_PRELOAD", "PYTHONMALLOC", "MALLOC_CONF"):

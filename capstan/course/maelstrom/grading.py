@@ -14,8 +14,10 @@ from typing import Any
 from capstan.checkers.checker import Finding, Verdict
 from capstan.course.labs.definition import Check, Lab
 from capstan.course.labs.grading import Grade, Score, hidden_seeds, ungraded
+from capstan.course.labs.isolation import CONFINED, Isolation
 from capstan.course.labs.process.client import one_line
 from capstan.course.labs.process.signals import outside_signal
+from capstan.course.maelstrom import toolchains
 from capstan.course.maelstrom.bars import DELAYED, bars_of
 from capstan.course.maelstrom.challenges import Challenge
 from capstan.course.maelstrom.judge import judge
@@ -26,6 +28,7 @@ from cluster.base.errors import UsageError
 from cluster.base.files.listing import entries
 from cluster.proc.process_group import ProcessGroup, tail
 from cluster.proc.remove_tree import remove_tree
+from cluster.proc.sandbox.jail import Jail, JailError, Mechanism
 from cluster.proc.scratch import scratch_folder
 
 SEEDS, POINTS, BAR_POINTS = 3, 100, 20
@@ -68,30 +71,33 @@ def grade_challenge(
     student: str,
     key: bytes,
     command: Sequence[str] = (),
-    wrap: Sequence[str] = (),
+    isolation: Isolation = CONFINED,
     build: Sequence[str] = (),
 ) -> Grade:
     """Returns the grade of the program in `folder`, which has to be a private copy of the hand-in.
 
-    `build` runs once in the folder, and `command` starts a node; without one, the program is looked for. Both are
-    started through `wrap`."""
-    lab = lab_of(challenge)
+    `build` runs once in the folder, and `command` starts a node; without one, the program is looked for. Both run
+    in the `isolation`, where only the build can change the folder."""
+    lab, wrap = lab_of(challenge), isolation.wrap
+    # Namespaces come first, because under Landlock a build cannot change the mode of a file.
+    jail = isolation.jail(Mechanism.NAMESPACES, Mechanism.LANDLOCK, tools=toolchains.files([build, command]))
     try:
         with _workplace(folder, shared=bool(wrap)) as (solution, runs):
             if wrap and (failure := _run([*wrap, "true"], solution, runs / "wrap.log", "--wrap")):
                 raise _PostponedError(f"--wrap cannot start a program here: {'; '.join(failure)}")
-            if build and (failure := _build(build, solution, wrap, runs)):
+            if build and (failure := _build(build, solution, wrap, runs, jail)):
                 scores = [Score(name, 0, check.points, "it was not built") for name, check in lab.checks.items()]
                 return Grade(lab, student, "", [replace(scores[0], detail="\n".join(failure)), *scores[1:]])
             words = list(command) or _find_command(solution)
-            program = _Program(challenge, solution, runs, [*wrap, *_resolve(words, solution, "--run")], words, build)
+            argv = [*wrap, *_resolve(words, solution, "--run")]
+            program = _Program(challenge, solution, runs, argv, words, build, jail and jail.with_folders([solution]))
             seeds = hidden_seeds(lab, key, student)
             scores = [s for part in range(len(challenge.parts)) for s in program.scores(lab, part, seeds)]
-    except UsageError as error:
-        return ungraded(lab, student, str(error).replace(str(folder), "."))
-    except _PostponedError as error:
+    except (_PostponedError, JailError) as error:
         scores = [Score(name, 0, check.points, "unknown", unknown=True) for name, check in lab.checks.items()]
         return Grade(lab, student, "", scores, one_line(str(error)), postponed=True)
+    except UsageError as error:
+        return ungraded(lab, student, str(error).replace(str(folder), "."))
     scores.sort(key=lambda score: list(lab.checks).index(score.name))
     return Grade(lab, student, "", scores, notes=program.notes)
 
@@ -151,16 +157,20 @@ def _resolve(words: Sequence[str], folder: Path, place: str) -> list[str]:
     return absolute_command(words, folder, place)
 
 
-def _build(words: Sequence[str], folder: Path, wrap: Sequence[str], logs: Path) -> list[str]:
+def _build(words: Sequence[str], folder: Path, wrap: Sequence[str], logs: Path, jail: Jail | None) -> list[str]:
     """Runs the build, and returns the lines that explain its failure, if it fails."""
     argv = [*wrap, *_resolve(words[:1], folder, "--build"), *words[1:]]
-    failure = _run(argv, folder, logs / "build.log", "the build")
+    failure = _run(argv, folder, logs / "build.log", "the build", jail)
     return [*failure, f"again:  {shlex.join(words)}"] if failure else []
 
 
-def _run(argv: Sequence[str], folder: Path, log: Path, name: str) -> list[str]:
+def _run(argv: Sequence[str], folder: Path, log: Path, name: str, jail: Jail | None = None) -> list[str]:
     """Runs a command to its end. If it fails, the result says how it ended and has the end of its output."""
-    group, deadline = ProcessGroup(argv, log, {}, cwd=folder), time.monotonic() + BUILD_SECONDS
+    variables = {}
+    if jail:
+        home = Path(tempfile.mkdtemp(dir=log.parent))  # for a compiler's caches, which no other hand-in may share
+        variables, jail = toolchains.variables(home), jail.with_folders(writable=[folder, home])
+    group, deadline = ProcessGroup(argv, log, variables, cwd=folder, jail=jail), time.monotonic() + BUILD_SECONDS
     try:
         while not (ending := group.ending()):
             if time.monotonic() > deadline:
@@ -185,12 +195,13 @@ class _Program:
     argv: Sequence[str]
     words: Sequence[str]
     build: Sequence[str]
+    jail: Jail | None
     notes: list[str] = field(default_factory=list)
 
     def scores(self, lab: Lab, part: int, seeds: Sequence[int]) -> list[Score]:
         """Returns the scores of one part. A check has to hold in every seed, and a bar counts only if the part does."""
         settings = settings_of(self.argv, self.challenge.parts[part])
-        settings = replace(settings, node_timeout=NODE_SECONDS, wall_limit=RUN_SECONDS)
+        settings = replace(settings, node_timeout=NODE_SECONDS, wall_limit=RUN_SECONDS, jail=self.jail)
         correct, bars = _check_name(settings), bars_of(settings)
         lost: dict[str, tuple[str, str]] = {}
         for seed in seeds:

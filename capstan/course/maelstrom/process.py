@@ -10,9 +10,11 @@ from contextlib import suppress
 from pathlib import Path
 
 from capstan.course.labs.process.signals import outside_signal
+from capstan.course.maelstrom import toolchains
 from capstan.course.maelstrom.protocol import KilledNodeError, NodeError, OvertimeError
 from cluster.proc.process_group import MAX_FILE_BYTES, ProcessGroup
 from cluster.proc.remove_tree import remove_tree
+from cluster.proc.sandbox.jail import Jail
 from cluster.supervisor.os_process import resident_bytes
 
 MAX_LINE, MAX_UNREAD, MAX_MEMORY = 8 << 20, 32 << 20, 2 << 30
@@ -32,14 +34,19 @@ def home_of(folder: Path, node: str) -> Path:
 
 
 class NodeProcess:
-    def __init__(self, name: str, argv: Sequence[str], folder: Path, deadline: float = math.inf) -> None:
+    def __init__(
+        self, name: str, argv: Sequence[str], folder: Path, deadline: float = math.inf, jail: Jail | None = None
+    ) -> None:
         self.name, self._deadline = name, deadline
         self._home, self._log = home_of(folder, name), log_of(folder, name)
         remove_tree(self._home / "tmp")
         for path in (self._home / "data", self._home / "tmp", self._log.parent):
             path.mkdir(parents=True, exist_ok=True)
         env = {**SAME_ORDER, "TMPDIR": str(self._home / "tmp")}
-        self.group = ProcessGroup(argv, self._log, env, cwd=self._home / "data", pipes=True)
+        if jail:
+            env |= toolchains.variables(self._home / "tmp")
+            jail = jail.with_folders(writable=[self._home / "data", self._home / "tmp"])
+        self.group = ProcessGroup(argv, self._log, env, cwd=self._home / "data", pipes=True, jail=jail)
         assert self.group.leader.stdin
         assert self.group.leader.stdout
         self.stdin, self.stdout = self.group.leader.stdin.fileno(), self.group.leader.stdout.fileno()

@@ -3,13 +3,16 @@
 import math
 from dataclasses import dataclass
 
+from cluster.proc.sandbox.jail import Jail
+
 
 @dataclass(frozen=True, slots=True)
 class Settings:
     """The options of `lab run`, with times in seconds.
 
     A `concurrency` of 0 gives each node one client. A bar (`max_msgs_per_op`, `max_median_latency`, `max_latency`) of 0
-    is not judged. A run that takes more than `wall_limit` seconds of the machine's time is given up."""
+    is not judged. A run that takes more than `wall_limit` seconds of the machine's time is given up. With a `jail`,
+    each node is confined to that and to its own folders."""
 
     argv: tuple[str, ...]
     workload: str
@@ -37,3 +40,4 @@ class Settings:
     max_median_latency: float = 0.0
     max_latency: float = 0.0
     wall_limit: float = math.inf
+    jail: Jail | None = None

@@ -92,7 +92,7 @@ class NodeWorld(SimWorld):
             await self.fault(Delay(servers, servers, seconds=mean, jitter=mean, distribution=distribution))
 
     async def _run_node(self, post: Post, setup: Sequence[Body], host: Host) -> None:
-        process = NodeProcess(host.name, self._settings.argv, self._folder, self._deadline)
+        process = NodeProcess(host.name, self._settings.argv, self._folder, self._deadline, self._settings.jail)
         node = self._nodes[host.name] = Node(host, process, post, self._settings, setup)
         await self._pace_known.wait()
         await node.run(self.in_turns)

@@ -1,6 +1,5 @@
 """The Gossip Glomers under `lab run` and `lab grade`, and runs that do not keep real time. No test has to keep it."""
 
-import csv
 import itertools
 import json
 import os
@@ -17,11 +16,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from capstan.cli.course.lab import grade_command, gradescope_command
+from capstan.cli.course.lab import gradescope_command
 from capstan.course.maelstrom import grading, node, process, world
 from capstan.course.maelstrom.challenges import CHALLENGES
 from capstan.course.maelstrom.workloads import Workload
 from cluster.base.errors import UsageError
+from cluster.proc.sandbox import jail
 from tests.proc.maelstrom.test_lab_run import expect, here, invoke, misbehave, solve  # noqa: F401
 
 pytestmark = pytest.mark.proc
@@ -193,24 +193,6 @@ def test_a_stop_of_the_harness_does_not_use_up_the_time_of_a_node(monkeypatch):
     assert process.Patience(10).wait_for_line([silent]) is silent
 
 
-@pytest.fixture
-def grade(monkeypatch):
-    monkeypatch.setattr(grading, "SEEDS", 1)
-    monkeypatch.setattr(grading, "NODE_SECONDS", 120)
-    monkeypatch.setitem(grading.INTERPRETERS, ".py", sys.executable)
-    Path("key").write_text("0123456789abcdef")
-
-    def run(options):
-        status, text = invoke(shlex.split(f"{options} --key key --csv grades.csv"), grade_command)
-        return (
-            status,
-            text,
-            {row["student"]: row for row in csv.DictReader(Path("grades.csv").read_text().splitlines())},
-        )
-
-    return run
-
-
 def shorten(monkeypatch, name, **options):
     parts = tuple({**part, **options} for part in CHALLENGES[name].parts)
     monkeypatch.setitem(CHALLENGES, name, replace(CHALLENGES[name], parts=parts))
@@ -274,7 +256,9 @@ def test_the_zip_for_gradescope_builds_and_grades_a_submission():
     hand_in("submission")
     Path("submission_metadata.json").write_text('{"users": [{"email": "ada@example.org"}]}')
     Path("results").mkdir()
-    env = {**os.environ, "AUTOGRADER": ".", "PYTHON": sys.executable, "WRAP": "env"}
+    env = {**os.environ, "AUTOGRADER": ".", "PYTHON": sys.executable}
+    if jail.unavailable():
+        env["WRAP"] = "env"  # in the place of the account that the setup makes
     subprocess.run(["bash", "source/run_autograder"], env=env, check=True)
     assert json.loads(Path("results/results.json").read_text())["score"] == 100
 

@@ -2,12 +2,13 @@
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from itertools import islice, product
 from typing import Any
 
 from capstan.course.labs import grading
 from capstan.course.labs.definition import Lab
+from capstan.course.labs.isolation import Isolation
 from capstan.course.labs.ours import with_ours
 from capstan.course.labs.process.client import SolutionProcess
 from capstan.course.labs.simulation import Solution
@@ -26,7 +27,7 @@ def in_constants(lab: Lab, files: Mapping[str, str]) -> dict[str, Any]:
 
 
 def best_fit(
-    lab: Lab, files: Mapping[str, str], first: Mapping[str, Any], known: Mapping[str, Any], wrap: Sequence[str]
+    lab: Lab, files: Mapping[str, str], first: Mapping[str, Any], known: Mapping[str, Any], isolation: Isolation
 ) -> dict[str, Any]:
     """Returns the parameters under which the solution breaks the fewest rules, and `first` if none are better.
 
@@ -35,7 +36,7 @@ def best_fit(
     choices = {name: [known[name]] if name in known else values for name, values in lab.parameters.items()}
     others = ({**first, **dict(zip(choices, values, strict=True))} for values in product(*choices.values()))
     candidates = [dict(first), *(other for other in islice(others, MOST_CANDIDATES) if other != first)]
-    with SolutionProcess(grading.cpu_seconds(SEEDS * len(candidates) * lab.cost), wrap) as process:
+    with SolutionProcess(grading.cpu_seconds(SEEDS * len(candidates) * lab.cost), isolation) as process:
         for seed in range(SEEDS):
             if len(candidates) == 1:
                 break

@@ -9,20 +9,23 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Sequence
+from pathlib import Path
 from typing import Any, Self
 
+from capstan.course.labs.isolation import CONFINED, Isolation
 from capstan.course.labs.process.guards import GRACE_SECONDS
 from capstan.course.labs.process.modules import PREFIX
 from capstan.course.labs.process.signals import KilledError, outside_signal
 from capstan.course.labs.process.values import decode, encode
 from cluster.base.errors import UsageError
 from cluster.base.framing import FrameBuffer, encode_frame
-from cluster.base.installation import ROOT
+from cluster.base.installation import PACKAGES, ROOT
 from cluster.proc.platform import IS_LINUX
+from cluster.proc.sandbox.jail import Mechanism
 from cluster.proc.scratch import scratch_folder
-from cluster.supervisor.os_process import state_of
+from cluster.supervisor.os_process import descendants, state_of
 
+WORKER = "capstan.course.labs.process.worker"
 SILENT_SECONDS = 50.0
 """The one limit in wall time, for a process that neither computes nor answers."""
 ANSWER_BYTES = 8 << 20
@@ -62,13 +65,22 @@ def _charged_cpu(pid: int) -> float:
         return 0.0
 
 
-class SolutionProcess:
-    """Starts at the first request, and again after it was stopped. `seconds`: of CPU for all requests. `wrap`: the
-    command that is put before Python's. `printed`: by the solution during the last request."""
+def _link_packages(folder: Path) -> Path:
+    """Makes a folder with links to the packages. Their own may hold the teacher's files, so it cannot be listed."""
+    folder.mkdir()
+    for package in PACKAGES:
+        (folder / package).symlink_to(ROOT / package)
+    return folder
 
-    def __init__(self, seconds: int, wrap: Sequence[str] = ()) -> None:
+
+class SolutionProcess:
+    """A solution's process, which starts at the first request, and again after it was stopped.
+
+    It has `seconds` of CPU for all requests. `printed` is what the solution has printed during the last one."""
+
+    def __init__(self, seconds: int, isolation: Isolation = CONFINED) -> None:
         self._seconds = seconds
-        self._wrap = wrap
+        self._isolation = isolation
         self._process: subprocess.Popen[bytes] | None = None
         self._cleanup = contextlib.ExitStack()
         self.printed = ""
@@ -80,8 +92,8 @@ class SolutionProcess:
         self.close()
 
     def sibling(self) -> SolutionProcess:
-        """Returns another process with the same limit and wrapper."""
-        return SolutionProcess(self._seconds, self._wrap)
+        """Returns another process with the same limit and isolation."""
+        return SolutionProcess(self._seconds, self._isolation)
 
     def close(self) -> int:
         """The exit status."""
@@ -112,15 +124,8 @@ class SolutionProcess:
 
     def _start(self) -> None:
         folder = self._cleanup.enter_context(scratch_folder("capstan-lab-"))
-        # Through `env`, so that the wrapper has the grader's variables and the solution has none of them.
-        variables = ["env", "-i", "PYTHONHASHSEED=0", f"PYTHONPATH={ROOT}"]
-        variables += [f"{name}={os.environ[name]}" for name in ("LD_LIBRARY_PATH",) if name in os.environ]
-        python = [sys.executable, "-B", "-P", "-m", "capstan.course.labs.process.worker", str(self._seconds)]
-        command, pipe = [*self._wrap, *variables, *python], subprocess.PIPE
-        if os.sep in command[0]:
-            command[0] = os.path.abspath(command[0])
         try:
-            process = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, cwd=folder, process_group=0)
+            process = self._spawn(folder)
             self._process = self._cleanup.enter_context(process)
             assert process.stdin is not None
             assert process.stdout is not None
@@ -131,9 +136,27 @@ class SolutionProcess:
             self.ask("begin", {}, [])
         except (OSError, SolutionError) as error:  # no student's fault, so it must not become a grade
             self.close()
-            remedy = f"it must pass on stdin and stdout, and run {sys.executable}" if self._wrap else ""
-            place = "--wrap" if self._wrap else ""
+            remedy = f"it must pass on stdin and stdout, and run {sys.executable}" if self._isolation.wrap else ""
+            place = "--wrap" if self._isolation.wrap else ""
             raise UsageError(f"no process for solutions: {error}", place=place, remedy=remedy) from None
+
+    def _spawn(self, folder: Path) -> subprocess.Popen[bytes]:
+        python = [sys.executable, "-B", "-P", "-m", WORKER, str(self._seconds)]
+        variables = {name: os.environ[name] for name in ("LD_LIBRARY_PATH",) if name in os.environ}
+        variables |= {"PYTHONHASHSEED": "0", "PYTHONPATH": str(ROOT)}
+        pipe = subprocess.PIPE
+        # Landlock comes first, because it starts sooner and leaves the solution our own child, whose CPU we can read.
+        if jail := self._isolation.jail(Mechanism.LANDLOCK, Mechanism.NAMESPACES):
+            links, work = _link_packages(folder / "packages"), folder / "work"
+            work.mkdir()
+            variables["PYTHONPATH"] = str(links)
+            jail = jail.with_folders([links], [work])
+            return jail.start(python, self._cleanup, cwd=work, env=variables, stdin=pipe, stdout=pipe, stderr=pipe)
+        # Through `env`, so that the wrapper has the grader's variables and the solution has none of them.
+        command = [*self._isolation.wrap, "env", "-i", *map("=".join, variables.items()), *python]
+        if os.sep in command[0]:
+            command[0] = os.path.abspath(command[0])
+        return subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, cwd=folder, process_group=0)
 
     def _exchange(self, request: bytes) -> bytes:
         sources, begun = [self._out, self._err], False
@@ -166,13 +189,14 @@ class SolutionProcess:
     def _judge_silence(self, sources: list[int], sinks: list[int]) -> None:
         """Ends a silent process and raises the reason, unless it waits for a CPU or a disk."""
         assert self._process is not None
-        state = state_of(self._process.pid)
+        # Below a wrapper or in namespaces, our child only waits for the process that does the work.
+        states = {state_of(pid) for pid in (self._process.pid, *descendants(self._process.pid))}
         if any(select.select(sources, sinks, [], 0)):  # it has gone on since the wait ended, and now waits for us
             return
-        if state == "stopped":
+        if "stopped" in states:
             self.close()
             raise KilledError(signal.SIGSTOP)
-        if state not in ("running", "disk-sleep") or not IS_LINUX:  # macOS calls a process that waits running too
+        if not states & {"running", "disk-sleep"} or not IS_LINUX:  # macOS calls a process that waits running too
             raise self._ended(f"no answer in {SILENT_SECONDS:g} s: a solution never waits")
 
     def _cause_of_end(self) -> SolutionError | KilledError:

@@ -8,11 +8,13 @@ from pathlib import Path
 import pytest
 
 from capstan.course.labs.definition import shipped_lab
+from capstan.course.labs.isolation import Isolation
 from capstan.course.labs.process import client
 from capstan.course.labs.process.client import SolutionError, SolutionProcess
 from capstan.course.labs.submission import Submission, grade_submission
 from capstan.course.maelstrom.challenges import CHALLENGES
 from capstan.course.maelstrom.grading import grade_challenge
+from cluster.proc.sandbox.jail import Mechanism
 from tests.capstan.course.labs.folders import write
 
 pytestmark = pytest.mark.slow
@@ -24,7 +26,7 @@ SHELL = ["sh", "-c", '"$@"; exit $?', "sh"]
 
 def grade(files, wrap=()):
     submission = Submission(Path("in"), files, LAB.name, "ada")
-    return grade_submission(LAB, submission, "ada", [0, 1], hidden=False, wrap=wrap, search=0)
+    return grade_submission(LAB, submission, "ada", [0, 1], hidden=False, isolation=Isolation(tuple(wrap)), search=0)
 
 
 @pytest.fixture
@@ -100,7 +102,8 @@ def test_the_kill_at_the_limit_of_cpu_is_not_from_outside(monkeypatch):
     # On a busy machine, `getrusage` can show much less than the kernel has charged.
     monkeypatch.setattr("capstan.course.labs.process.client._cpu_of_children", lambda: 0.0)
     code = "import signal\nsignal.signal(signal.SIGXCPU, signal.SIG_IGN)\nsum(range(10**12))"
-    with SolutionProcess(1) as process:
+    # In namespaces a shell stands between, and then `getrusage` is all that there is.
+    with SolutionProcess(1, Isolation(unconfined=bool(Mechanism.LANDLOCK.unavailable()))) as process:
         process.ask("begin", {"once.py": code}, [])
         with pytest.raises(SolutionError, match="too slow"):
             process.ask("call", 1, "capstan.course.labs.shells.once:ClientShell", "boot", [])
