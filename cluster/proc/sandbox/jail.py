@@ -28,7 +28,7 @@ from cluster.proc.syscalls import close_all_but
 _WAITING_SHELL = ("/bin/sh", "-c", '"$@"; exit $?', "sh")
 _FOR_EVER = ("sleep", str(2**31 - 1))
 _USER = "1000:1000"
-"""Any user but root, who would keep capabilities. The caller's files appear as this user's."""
+"""Root would keep capabilities, and any other user does not. The caller's files appear as this user's."""
 
 
 class Mechanism(Enum):

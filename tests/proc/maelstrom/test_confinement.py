@@ -128,7 +128,7 @@ def test_a_node_cannot_write_where_the_others_read(mechanism, grade):
 
 
 @pytest.mark.parametrize(("name", "points"), [("KILL", ""), ("SEGV", "0")])
-def test_a_killed_node_is_told_from_a_crashed_one(mechanism, grade, name, points):
+def test_a_killed_node_is_not_graded_and_a_crashed_one_is(mechanism, grade, name, points):
     Path("ada").mkdir()
     Path("ada/run.sh").write_text(f"kill -{name} $$")
     assert grade("ada --challenge 1")[2]["ada"]["points"] == points
