@@ -220,7 +220,7 @@ def test_verify_tells_of_a_reference_that_loses_and_of_points_for_nothing(lab):
     change("mine/lab.yaml", "{linearizable: 10, audited", "{audited")
     change("mine/lab.yaml", "requires: calm/linearizable", "requires: calm/audited")
     text = lab("verify mine --seeds 4 --no-mutants", 1)
-    assert "FAIL reference: calm/messages broken in 4 of 4 seeds" in text
+    assert "FAIL reference: calm/messages unknown, since no seed has put it to the test: under seed 0, none of" in text
     assert "FAIL skeleton: 10 points, for calm/audited" in text
     assert "FAIL hosts that do nothing: 10 points" in text
 
