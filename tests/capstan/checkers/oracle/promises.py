@@ -12,7 +12,7 @@ from capstan.checkers.kubernetes.manager_timers import ManagerTimers
 from capstan.checkers.kubernetes.node_taints import is_evicted_by_taint
 from capstan.checkers.object_checks import observer_events
 from capstan.checkers.options import resolve
-from capstan.checkers.registry import CHECKS, ManualCheckRequest, evaluate, judge_history
+from capstan.checkers.registry import CHECKS, ManualCheckRequest, evaluate
 from capstan.scenario.cluster_options.skip_routine import CHECKS_OF_LEASES
 from cluster.api import meta, views
 from cluster.faults.rules import POD
@@ -47,8 +47,13 @@ def excuse_of(request, run):
     return next((each.__doc__ for each in EXCUSES if each(request, run)), None)
 
 
+def _finding(run, request):
+    """A verdict orders the events by their revisions first, so an excuse has to look at the same."""
+    return evaluate(run, [request]).results[0].finding
+
+
 def _holds(run, check, **options):
-    return judge_history(run, ManualCheckRequest(check, options)).outcome != "violated"
+    return _finding(run, ManualCheckRequest(check, options)).outcome != "violated"
 
 
 def _limit(run, check):
@@ -79,7 +84,7 @@ def _deleted_node(request, run):
     if request.check != "no-dead-endpoints" or not any(fault.action == "leave" for fault in run.strikes):
         return False
     gone = {meta.name_of(event.object) for event in observer_events(run, "Node") if event.type == "DELETED"}
-    hosts = set(judge_history(run, request).hosts)
+    hosts = set(_finding(run, request).hosts)
     collected = QUARANTINE_IN_PERIODS * timing_of(run).node_ttl_gc + _limit(run, request.check)
     return bool(hosts) and hosts <= gone and _holds(run, request.check, within=collected)
 
@@ -127,7 +132,7 @@ def _is_in_time_before(step, request, run):
     """Returns whether this is a failover of pods whose steps before this one were all as predicted."""
     if request.check != "failover" or "workload" not in request.options:
         return False
-    finding = judge_history(run, request)
+    finding = _finding(run, request)
     early = [name for name in STEPS[: STEPS.index(step)] if name in finding.predictions and name in finding.figures]
     return all(finding.figures[name] <= finding.predictions[name][1] for name in early)
 
