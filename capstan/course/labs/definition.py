@@ -34,6 +34,8 @@ OTHER_RULES = "other-rules"
 """The check for all rules that have none of their own."""
 MAX_FILES, MAX_BYTES = 50, 256 << 10
 _COST_OF_A_SCENARIO = 5
+_RUNS_IN_CHECK = 150
+"""A student waits for `lab check`, and so many runs of a search with clients take about 20 s."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,6 +113,12 @@ class Lab:
         if self.scenarios is None:
             return 1 if self.search else 0
         return self.effort * sum(1 + trial.search / 100 for trial in self.scenarios.trials.values())
+
+    @property
+    def search_in_check(self) -> float:
+        """How far `lab check` searches by default, as a share of what `lab grade` does."""
+        longest = max(trial.search for trial in self.scenarios.public()) if self.scenarios else 0
+        return _RUNS_IN_CHECK / longest if longest > _RUNS_IN_CHECK else 1
 
     @property
     def name(self) -> str:

@@ -433,6 +433,8 @@ def grade(
     outcome = tally.search(solution, search)
     scores = [*tally.scores(hidden=solution.hidden), *score_questions(lab, [] if tally.error else own, answers)]
     notes = list(dict.fromkeys(tally.notes))
+    if outcome and search <= lab.search_in_check < 1:
+        notes.append("your teacher's search goes further; add `--search 1` to play all of it")
     found = Grade(lab, student, "", scores, tally.error, tally.error_seed, notes, search=outcome, unsafe=tally.unsafe())
     return _for_student(solution, found, tally) if lab.scenarios else found
 

@@ -255,7 +255,7 @@ def grade_submission(
     The folder's own terms count for nothing. If the solution is killed from outside, its grading begins again, and is
     postponed in the end."""
     if search is None:
-        search = 1 if hidden else min(1, len(seeds) / lab.public)
+        search = 1 if hidden else min(1, len(seeds) / lab.public) * lab.search_in_check
     lab = replace(lab, rubric=terms.rubric or lab.rubric)
     for _ in range(ATTEMPTS):
         try:

@@ -18,7 +18,11 @@ from capstan.scenario.model import Scenario
 from cluster.base.documents.reader import read_text
 from cluster.base.errors import UsageError
 
-_ALL_POINTS, _SEARCH_RUNS = 100, 100
+_ALL_POINTS = 100
+_RUNS_WITH_CLIENTS, _RUNS_WITHOUT_CLIENTS = 300, 1000
+"""The proposed search. It has to catch nine in ten mistakes of tests/algorithms, and each student costs its CPU.
+
+A run without a workload takes a third of the time, and has fewer messages at which a mistake can show."""
 _TEXT = """\
 # {title}
 
@@ -104,7 +108,8 @@ def _definition(title: str, scenarios: dict[str, Scenario], given: Sequence[str]
         for name, check in zip(check_names(scenario), scenario.checks, strict=True):
             trials.append(f"    {_quoted(name)}: {max(1, each + (len(rules) < extra))}")
             rules.append((not is_grounded(check, kinds), f"{file.removesuffix('.yaml')}/{name}"))
-        trials += [f"  search: {_SEARCH_RUNS}"] if scenario.nemesis else []
+        if scenario.nemesis:
+            trials.append(f"  search: {_RUNS_WITH_CLIENTS if scenario.workloads else _RUNS_WITHOUT_CLIENTS}")
     requires = min(rules, key=lambda rule: rule[0])[1]
     head = [f"format: {fields.FORMAT}", f"title: {_quoted(title)}", f"given: [{', '.join(dict.fromkeys(given))}]"]
     return "\n".join([*head, f"requires: {_quoted(requires)}", "trials:", *trials, ""])

@@ -5,8 +5,9 @@ from pathlib import Path
 
 import pytest
 
+from capstan.course.labs import definition
 from capstan.course.labs.untested_seeds import Dodge, Evidence, further_seeds
-from tests.capstan.course.labs.folders import write
+from tests.capstan.course.labs.folders import change, write
 
 PRIMARY = """\
 import json
@@ -51,12 +52,12 @@ SILENT_AFTER_A_CRASH = (
 )
 
 
-def start(lab, faults, change=("", ""), count=1, rate=20):
+def start(lab, faults, edit=("", ""), count=1, rate=20):
     write({"server.py": PRIMARY, "trial.yaml": SCENARIO.format(faults=faults, count=count, rate=rate)})
     lab("new mine --scenario trial.yaml")
     lab("start mine ada --student ada")
-    assert change[0] in PRIMARY
-    Path("ada/server.py").write_text(PRIMARY.replace(*change))
+    assert edit[0] in PRIMARY
+    Path("ada/server.py").write_text(PRIMARY.replace(*edit))
 
 
 def evidence(*seeds):
@@ -103,15 +104,25 @@ def test_another_seed_takes_the_place_of_one_in_which_the_primary_got_no_write(l
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("faults", "change", "said"),
+    ("faults", "edit", "said"),
     [
         (SCRIPTED, FAILS_MOST_WRITES, r"answered too little in \d+ of 30 seeds: "),
         (SCRIPTED, SILENT_AFTER_A_CRASH, "broken in 10 of 10 seeds"),
         (DRAWN, SILENT_AFTER_A_CRASH, r"answered too little in \d+ of \d+ seeds with the fault kill: "),
     ],
 )
-def test_a_solution_that_withholds_its_answers_loses(lab, faults, change, said):
-    start(lab, faults, change)
+def test_a_solution_that_withholds_its_answers_loses(lab, faults, edit, said):
+    start(lab, faults, edit)
     text = lab("check ada --search 0 --jobs 1", 1)
     assert "ada: 0 of 100" in text
     assert re.search(said, text)
+
+
+@pytest.mark.slow
+def test_check_plays_the_beginning_of_a_long_search_and_says_so(lab, monkeypatch):
+    monkeypatch.setattr(definition, "_RUNS_IN_CHECK", 2)
+    start(lab, DRAWN)
+    change("mine/lab.yaml", "search: 300", "search: 4\npublic: 1\nhidden: 1")
+    short, whole = lab("check ada"), lab("grade ada --lab mine --key key")
+    assert ("within 2 runs" in short, "add `--search 1`" in short) == (True, True)
+    assert ("within 4 runs" in whole, "add `--search 1`" in whole) == (True, False)
