@@ -30,8 +30,8 @@ class Isolation:
             return None
         machine = _machine_files(Path.cwd())
         libraries = filter(os.path.isabs, os.environ.get("LD_LIBRARY_PATH", "").split(os.pathsep))
-        wanted = filter(os.path.exists, (*(ROOT / package for package in PACKAGES), *libraries, *tools))
-        shown = {*machine.shown, *(step for path in wanted for step in with_links(path))}
+        wanted = [*(ROOT / package for package in PACKAGES), *map(Path, libraries), *tools]
+        shown = {*machine.shown, *(step for path in wanted if os.path.exists(path) for step in with_links(path))}
         private = (*self.private, ROOT / "labs", ROOT / LABS_IN_WHEEL, Path(tempfile.gettempdir()))
         hidden = {os.path.realpath(path) for path in private if os.path.exists(path)}
         # A command may well be started inside Python's or Capstan's folders, which the process needs.
