@@ -61,6 +61,6 @@ class Evidence:
 
 
 def further_seeds(seeds: Sequence[int]) -> list[int]:
-    """Returns all seeds that a trial may play after these. A student who learns one of them learns no other seed."""
+    """Returns all seeds that a trial may play after these. One of them says nothing about any other seed."""
     digests = (hashlib.sha256(f"{list(seeds)}/{number}".encode()).digest() for number in count())
     return [int.from_bytes(digest[:5]) for digest in islice(digests, max(2 * len(seeds), _LEAST_FURTHER))]
