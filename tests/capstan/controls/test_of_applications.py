@@ -125,10 +125,11 @@ def test_each_check_fails_in_nine_of_ten_seeds(tmp_path, name):
 
 def test_a_power_cut_of_the_only_pod_tests_syncs(tmp_path):
     checks = ["lost-writes", "set", "counter", "log", "own"]
-    # A busy machine may answer no write for a second, and `lost-writes` needs one just before the cut.
-    faults = [{"await": "operations of register answering >= 1"}, fault("poweroff")]
-    document = scenario(faults, checks, types=["register", "set", "counter", "log"])
-    document["workloads"][0]["options"] = {"reads": "0%", "writes": "100%", "swaps": "0%"}
+    document = scenario([fault("poweroff")], checks, types=["register", "set", "counter", "log"])
+    # A cut that finds nothing unsynced counts only just after a write of each workload, which timing decides.
+    document["cluster"]["objects"][-1]["spec"]["containers"][0]["env"] = [
+        {"name": "ACCESS_LOG", "value": "/data/access"}
+    ]
     screen, said = play(tmp_path, document)
     assert {claim for claim, outcome in said.items() if outcome == "violated"} == {(c, "volume-syncs") for c in checks}
     assert "when volumes ignore syncs, so this experiment tests syncs" in screen

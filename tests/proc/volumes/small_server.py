@@ -1,6 +1,7 @@
 """A server for every workload of an own client, which syncs each change before it answers. With HOSTS it is the client.
 
 With REPLICATED, two pods copy the adds of a set to each other. With BROKEN it has one bug for each kind of data.
+With ACCESS_LOG it notes each request in that file, which it never syncs.
 """
 
 import json
@@ -149,6 +150,9 @@ def perform(store, request):
 def answer(store, connection):
     with suppress(OSError, ValueError), connection:
         request = json.loads(connection.makefile().readline())
+        if "ACCESS_LOG" in os.environ:
+            with open(os.environ["ACCESS_LOG"], "a") as file:
+                print(request["f"], file=file)
         connection.sendall(json.dumps(perform(store, request)).encode() + b"\n")
 
 
