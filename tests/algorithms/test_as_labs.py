@@ -92,3 +92,8 @@ def test_nine_of_ten_mistakes_of_safety_lose_points(tmp_path):
 @pytest.mark.parametrize(("algorithm", "given"), dict.fromkeys(map(kind_of_lab, OF_SAFETY)))
 def test_the_correct_code_loses_no_point(algorithm, given, tmp_path):
     assert not loses_points(new_lab_of(algorithm, given, tmp_path), (FOLDER / algorithm / "hosts.py").read_text())
+
+
+@pytest.mark.slow
+def test_a_lab_with_long_runs_allows_more_messages(tmp_path):
+    assert new_lab_of("primary_backup", (), tmp_path).effort == 3

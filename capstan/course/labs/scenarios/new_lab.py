@@ -1,6 +1,7 @@
 """Makes a lab from a scenario with own hosts."""
 
 import json
+import math
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -13,6 +14,7 @@ from capstan.course.labs.mappings import parse_mapping
 from capstan.course.labs.scenarios import documents, fields
 from capstan.course.labs.scenarios.handed_out import needed_by
 from capstan.course.labs.scenarios.preparing import check_names, is_grounded, scenario_problems
+from capstan.hunt.realizing import for_seed
 from capstan.scenario import reader, yaml_source
 from capstan.scenario.model import Scenario
 from cluster.base.documents.reader import read_text
@@ -23,6 +25,8 @@ _RUNS_WITH_CLIENTS, _RUNS_WITHOUT_CLIENTS = 300, 1000
 """The proposed search. It has to catch nine in ten mistakes of tests/algorithms, and each student costs its CPU.
 
 A run without a workload takes a third of the time, and has fewer messages at which a mistake can show."""
+_SECONDS_OF_AN_EFFORT = 8
+"""The limits of a run fit faults of so many seconds. In a longer run, correct hosts that retry send more messages."""
 _TEXT = """\
 # {title}
 
@@ -112,6 +116,9 @@ def _definition(title: str, scenarios: dict[str, Scenario], given: Sequence[str]
             trials.append(f"  search: {_RUNS_WITH_CLIENTS if scenario.workloads else _RUNS_WITHOUT_CLIENTS}")
     requires = min(rules, key=lambda rule: rule[0])[1]
     head = [f"format: {fields.FORMAT}", f"title: {_quoted(title)}", f"given: [{', '.join(dict.fromkeys(given))}]"]
+    longest = max(for_seed(each, 0).seconds or 0 for each in scenarios.values())
+    if longest > _SECONDS_OF_AN_EFFORT:
+        head.append(f"effort: {math.ceil(longest / _SECONDS_OF_AN_EFFORT)}")
     return "\n".join([*head, f"requires: {_quoted(requires)}", "trials:", *trials, ""])
 
 
