@@ -21,7 +21,7 @@ from cluster.base.documents.reader import read_text
 from cluster.base.errors import UsageError
 
 _ALL_POINTS = 100
-_RUNS_WITH_CLIENTS, _RUNS_WITHOUT_CLIENTS = 300, 1000
+_RUNS_WITH_CLIENTS, _RUNS_WITHOUT_CLIENTS = 500, 1000
 """The proposed search. It has to catch nine in ten mistakes of tests/algorithms, and each student costs its CPU.
 
 A run without a workload takes a third of the time, and has fewer messages at which a mistake can show."""

@@ -122,7 +122,7 @@ def test_a_solution_that_withholds_its_answers_loses(lab, faults, edit, said):
 def test_check_plays_the_beginning_of_a_long_search_and_says_so(lab, monkeypatch):
     monkeypatch.setattr(definition, "_RUNS_IN_CHECK", 2)
     start(lab, DRAWN)
-    change("mine/lab.yaml", "search: 300", "search: 4\npublic: 1\nhidden: 1")
+    change("mine/lab.yaml", "search: 500", "search: 4\npublic: 1\nhidden: 1")
     short, whole = lab("check ada"), lab("grade ada --lab mine --key key")
     assert ("within 2 runs" in short, "add `--search 1`" in short) == (True, True)
     assert ("within 4 runs" in whole, "add `--search 1`" in whole) == (True, False)

@@ -51,7 +51,7 @@ def test_a_new_lab_has_points_for_each_check_and_is_refused_until_something_is_m
     assert "First mend this: " in text
     made = load_lab(Path("made"))
     assert (sum(check.points for check in made.checks.values()), len(made.checks)) == (100, 5)
-    assert (made.requires, made.scenarios.trials["crashes"].search) == ("calm/linearizable", 300)
+    assert (made.requires, made.scenarios.trials["crashes"].search) == ("calm/linearizable", 500)
     for command in ("start made ada", "pack made", "verify made"):
         assert "or in what it uses, so students would get the solution" in lab(command, 2)
     assert "there are no hosts 'clerk'" in lab("new other --scenario files/calm.yaml --given clerk", 2)
