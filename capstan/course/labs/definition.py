@@ -34,7 +34,7 @@ OTHER_RULES = "other-rules"
 """The check for all rules that have none of their own."""
 MAX_FILES, MAX_BYTES = 50, 256 << 10
 _COST_OF_A_SCENARIO = 5
-_RUNS_IN_CHECK = 150
+_RUNS_IN_CHECK = 75
 """A student waits for `lab check`, and so many runs of a search with clients take about 20 s."""
 
 
@@ -112,7 +112,7 @@ class Lab:
         """The same for the search. A hundred runs count as one, and so does the shrinking of each trial's findings."""
         if self.scenarios is None:
             return 1 if self.search else 0
-        return self.effort * sum(1 + trial.search / 100 for trial in self.scenarios.trials.values())
+        return self.effort * sum(1 + trial.search / 30 for trial in self.scenarios.trials.values())
 
     @property
     def search_in_check(self) -> float:

@@ -165,7 +165,9 @@ def _explained(outcome: Outcome, number: int | None, with_files: bool) -> Explan
         seen = []
     time = _time_of(run, verdict)
     files = _files_of(outcome, time) if with_files else {}
-    return Explanation(checks, sentence, seen, steps, run.meta.seed, time, bool(outcome.error), files=files)
+    is_violated = number is not None and outcome.checks[number].is_violated
+    explanation = Explanation(checks, sentence, seen, steps, run.meta.seed, time, bool(outcome.error))
+    return replace(explanation, files=files, is_violated=is_violated)
 
 
 def _time_of(run: Run, verdict: Verdict) -> float:

@@ -132,7 +132,7 @@ def _judged(case: Case, run: Run, whole: Verdict, result: CheckResult) -> Judged
     if is_own_reason and finding.check == own_programs.CHECK and finding.outcome == "unknown" and finding.variant:
         sentence = f"the check answered unknown: {sentence}"
     if verdict.outcome == "violated":
-        return Judged(BROKEN, sentence)
+        return Judged(BROKEN, sentence, is_violated=finding.outcome == "violated")
     if verdict.missing in _GAPS_OF_FAULTS:
         # Hosts that send nothing give a fault nothing to hit.
         return Judged(UNANSWERED if _ends_in_silence(run) else UNTESTED, verdict.reason)

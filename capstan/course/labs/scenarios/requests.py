@@ -1,4 +1,4 @@
-"""The values that pass between the grader and the solution's process for a trial that is a scenario."""
+"""The values that pass between the grader and the worker for a trial that is a scenario."""
 
 from dataclasses import dataclass, field
 
@@ -9,7 +9,7 @@ MOST_MESSAGES = 20_000
 SEARCH_MESSAGES = 2_000
 """A search ends when they have sent so many for each of its runs, times the `effort`."""
 RUN_SECONDS = 10
-"""One run may use so much CPU, times the `effort`. The references need a hundredth of it."""
+"""The simulator, and each start of a host, may use so much CPU in one run, times the `effort`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,10 +30,12 @@ class Setup:
 
 @dataclass(frozen=True, slots=True)
 class Judged:
-    """The outcome of one check in one run."""
+    """The outcome of one check in one run. One can be broken although it `is_violated` by nothing that it has seen,
+    as after an `await` that has failed."""
 
     outcome: str
     sentence: str
+    is_violated: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,6 +66,7 @@ class Explanation:
     is_error: bool = False
     order: str = ""
     files: dict[str, str] = field(default_factory=dict)
+    is_violated: bool = False
 
 
 @dataclass(frozen=True, slots=True)

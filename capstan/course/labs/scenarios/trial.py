@@ -1,4 +1,4 @@
-"""Asks the solution's process to run a trial's scenario, and turns its answers into failures."""
+"""Asks the worker to run a trial's scenario, and turns its answers into failures."""
 
 from collections.abc import Iterator
 from contextlib import closing
@@ -57,9 +57,8 @@ def play(sim: Simulation) -> None:
         if judged.outcome == UNANSWERED:
             sim.unanswered.add(rule)
         if judged.outcome == BROKEN:
-            sim.failures[rule] = _failure(
-                solution.lab, each, rule, Explanation([], judged.sentence, [], [], sim.seed, 0.0)
-            )
+            seen = Explanation([], judged.sentence, [], [], sim.seed, 0.0, is_violated=judged.is_violated)
+            sim.failures[rule] = _failure(solution.lab, each, rule, seen)
 
 
 def _failure(lab: Lab, each: Prepared, rule: str, explanation: Explanation) -> Failure:
@@ -69,7 +68,7 @@ def _failure(lab: Lab, each: Prepared, rule: str, explanation: Explanation) -> F
         rule, one_line(explanation.sentence), seen, explanation.seed, each.trial.name, explanation.time, "", steps=steps
     )
     statement = f"{each.statement(rule)} ({each.trial.file})"
-    is_unsafe = is_safety_rule(lab, rule) and not explanation.is_error
+    is_unsafe = is_safety_rule(lab, rule) and explanation.is_violated
     return replace(failure, order=one_line(explanation.order, _LONGEST_ORDER), unsafe=is_unsafe, statement=statement)
 
 

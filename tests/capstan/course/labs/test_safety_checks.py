@@ -10,7 +10,7 @@ from capstan.course.labs.definition import load_lab
 from capstan.course.labs.package import _without_solution
 from capstan.course.labs.scenarios.safety import SAFETY_CHECKS, has_hidden_safety, public_safety_rules
 from tests.capstan.course.labs.folders import change, write
-from tests.capstan.course.labs.scenario_lab import FORGETS, hand_in, write_lab
+from tests.capstan.course.labs.scenario_lab import FORGETS, doing, hand_in, write_lab
 
 pytestmark = pytest.mark.slow
 
@@ -54,6 +54,16 @@ def test_a_lost_write_is_costly_in_a_lab_that_marks_nothing(lab):
     assert f"at most 30 points if it breaks one of these: {', '.join(DERIVED)}" in Path("ada/README.md").read_text()
     assert "ada: 30 of 100 points" in lab("grade ada --lab mine --key key", 1)
     assert "ada: 50 of 100 points" in lab("grade ada --lab mine --key key --rubric points", 1)
+
+
+def test_an_await_that_fails_costs_its_trial_and_is_no_lost_write(lab):
+    write_lab()
+    change("mine/lab.yaml", *UNMARKED)
+    change("mine/lab.yaml", "  search: 20\n", "")
+    waiting = "{await: decisions served >= 3, within: 0.5s}, {at: 1s, restart"
+    change("mine/reference/zebra.yaml", "{at: 1s, restart", waiting)
+    hand_in(lab, "ada", doing("await asyncio.sleep(0.6 if host.boot == 1 else 0)"))
+    assert "ada: 80 of 100 points" in lab("grade ada --lab mine --key key", 1)
 
 
 def test_grade_warns_if_no_check_is_one_of_safety(lab):
