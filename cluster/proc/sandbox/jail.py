@@ -19,6 +19,7 @@ from subprocess import Popen, SubprocessError
 from typing import Any, NoReturn
 
 from cluster.base.errors import UsageError
+from cluster.proc import call_filters
 from cluster.proc.platform import IS_LINUX, USE_LINUX
 from cluster.proc.sandbox import kernel, landlock, namespaces, refused_calls, rootfs, support
 from cluster.proc.sandbox.spec import SYSTEM, Bind, Sandbox, is_within
@@ -37,9 +38,7 @@ class Mechanism(Enum):
 
     def unavailable(self) -> str:
         """Returns why this machine lacks the mechanism, or "" if it has it."""
-        if not IS_LINUX:
-            return "this system is not Linux"
-        if why := refused_calls.unavailable():
+        if why := call_filters.unavailable():
             return why
         return support.unavailable() if self is Mechanism.NAMESPACES else landlock.cannot_isolate()
 

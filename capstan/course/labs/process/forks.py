@@ -40,7 +40,7 @@ class Forks:
         serve: Callable[[int, int], NoReturn],
         stop: Callable[[str, str], NoReturn],
     ) -> None:
-        """`private` are the worker's descriptors that no fork may have."""
+        """Forks the template, which gives up the worker's `private` descriptors."""
         self.guards, self.stop = guards, stop
         seal.hide_memory()
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -76,10 +76,10 @@ class Forks:
     @contextmanager
     def on_one_core(self) -> Iterator[None]:
         """The worker and its forks take turns, and waking each other costs much less on one core than on two."""
-        if not hasattr(os, "sched_setaffinity") or (core := seal.present_core()) is None:
+        if not hasattr(os, "sched_setaffinity"):
             yield
             return
-        cores = os.sched_getaffinity(0)
+        cores, core = os.sched_getaffinity(0), seal.present_core()
         for pid in (0, self._template):
             os.sched_setaffinity(pid, [core])
         try:

@@ -128,7 +128,7 @@ class Guards(io.TextIOBase):
         self._unreported = 0.0
         self._counted_until = _thread_time()
         self.overrun: Callable[[float], str] | None = None
-        """It is set while scenarios run. It takes the CPU seconds so far, and returns why the run must stop, or "".
+        """While scenarios run, this takes the CPU seconds so far, and returns why the run must stop, or "".
 
         The solution can then cause a call from the event loop, without a line."""
         self.ticks_in_call = 0

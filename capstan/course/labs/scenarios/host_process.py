@@ -163,7 +163,8 @@ class HostProcess:
                     self._timers[number] = handle
                     self._effects.append((turns.TIMER, number, when))
             loop.heap.clear()
-        for number in [number for number, handle in self._timers.items() if handle.is_cancelled]:
+        cancelled = [number for number, handle in self._timers.items() if handle.is_cancelled]
+        for number in cancelled:
             del self._timers[number]
             self._effects.append((turns.CANCEL, number))
 

@@ -37,7 +37,7 @@ def _require(holds: object) -> None:
 
 
 class RemoteHost:
-    """`count_message` gets the kind of each message to another added host or a client, and may raise OwnCodeError."""
+    """One start of a host. `count_message` gets the kind of each of its messages, and may raise OwnCodeError."""
 
     def __init__(self, host: Host, config: Config, fork: Fork, count_message: Callable[[str], None]) -> None:
         self._host, self._config, self._fork, self._count_message = host, config, fork, count_message
