@@ -112,7 +112,7 @@ class Lab:
         """The same for the search. A hundred runs count as one, and so does the shrinking of each trial's findings."""
         if self.scenarios is None:
             return 1 if self.search else 0
-        return self.effort * sum(1 + trial.search / 30 for trial in self.scenarios.trials.values())
+        return self.effort * sum(1 + trial.search / 20 for trial in self.scenarios.trials.values())
 
     @property
     def search_in_check(self) -> float:

@@ -1,6 +1,6 @@
 """Searches a trial, shrinks its failures, and explains them as steps and as a page.
 
-Everything here is bounded by runs and messages, so each machine finds the same and explains it alike.
+Everything here is bounded by a number of runs, so each machine finds the same and explains it alike.
 """
 
 import json
@@ -17,7 +17,7 @@ from capstan.checkers.registry import CHECKS, verdict_of
 from capstan.course.labs.mappings import parse_mapping
 from capstan.course.labs.scenarios.judging import Case, Outcome, case_of, run_once, runs_of
 from capstan.course.labs.scenarios.mounting import MountedTrial, as_beside_its_files
-from capstan.course.labs.scenarios.requests import PAGE, SCENARIO, SEARCH_MESSAGES, TRACE, Explanation, Searched
+from capstan.course.labs.scenarios.requests import PAGE, SCENARIO, TRACE, Explanation, Searched
 from capstan.history.host_states import broken_rules
 from capstan.history.record import NEVER
 from capstan.history.run import Run
@@ -76,10 +76,10 @@ def search(trial: MountedTrial, runs: int, shrinks: bool) -> Searched:
     scenario = trial.scenario
     planner = Planner(assumptions_of(scenario), 0)
     case = Case(aimed_job.without_nemesis(scenario), tuple(range(len(scenario.checks))), False)
-    most, made = runs * SEARCH_MESSAGES * trial.setup.effort, 0
+    made = 0
     failing: list[tuple[Case, Attempt, Trace, str]] = []
     for number in range(runs):
-        if not case.numbers or trial.messages >= most:
+        if not case.numbers:
             break
         attempt = planner.plan(number)
         result, trace = aimed_job.make_attempt(case.scenario, planner.assumptions, attempt)

@@ -33,14 +33,15 @@ _OF_CLUSTERS = ("store.engines", "store.client.client", "cluster.own_hosts.api")
 
 
 class MountedTrial:
-    """One request's trial. `messages` counts those of the student's hosts in all of its runs."""
+    """One request's trial."""
 
     def __init__(self, setup: Setup, forks: Forks) -> None:
-        self.setup, self.messages, self._forks = setup, 0, forks
+        self.setup, self._forks = setup, forks
         self._processes: dict[str, Fork] = {}
         """The latest start of each of the student's hosts."""
         self._loop: object = None
-        self._messages_before_run = 0
+        self._messages = 0
+        """The student's hosts have sent so many in the run of that event loop."""
         self._timed: tuple[object, float] = None, 0.0
         """The event loop of the run that was under way at the last look, and the CPU that was used before it."""
 
@@ -78,10 +79,10 @@ class MountedTrial:
 
     def _count_message(self, kind: str) -> None:
         if (loop := _running_loop()) is not self._loop:
-            self._loop, self._messages_before_run = loop, self.messages
-        self.messages += 1
+            self._loop, self._messages = loop, 0
+        self._messages += 1
         most = MOST_MESSAGES * self.setup.effort
-        if self.messages - self._messages_before_run > most:
+        if self._messages > most:
             problem = f"your hosts have sent over {most:,} messages in one run, the last of the kind {kind!r}"
             raise OwnCodeError(problem, remedy="messages answer each other without end, or a timer is far too short")
 

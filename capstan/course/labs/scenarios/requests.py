@@ -6,8 +6,6 @@ PAGE, TRACE, SCENARIO = "report.html", "trace.txt", "finding.yaml"
 OK, BROKEN, UNTESTED, UNANSWERED = "ok", "broken", "untested", "unanswered"
 MOST_MESSAGES = 20_000
 """The student's hosts may send so many in one run, times the lab's `effort`."""
-SEARCH_MESSAGES = 2_000
-"""A search ends when they have sent so many for each of its runs, times the `effort`."""
 RUN_SECONDS = 10
 """The simulator, and each start of a host, may use so much CPU in one run, times the `effort`."""
 

@@ -127,6 +127,12 @@ def test_what_no_host_can_do_stops_the_solution(played, forgery):
     assert (bool(sim.error), sim.judged) == (True, set())
 
 
+def test_needless_messages_do_not_shorten_the_search(played, process):
+    padded = SERVER.replace(*doing('for _ in range(4500): host.send(host.name, "padding")'))
+    files = {"server.py": padded.replace("zebra_disk", "disk"), "disk.py": DISK}
+    assert trial.search(Solution(load_lab(Path("mine")), files, {}, process), 0.1).runs == {"crashes": 2}
+
+
 @pytest.mark.skipif(not common_lines(), reason="this machine has no seccomp")
 @pytest.mark.parametrize(
     "call",
