@@ -14,6 +14,8 @@ from cluster.base.user_modules import UserModules
 
 PREFIX = "solution/"
 """Of the file names in a solution's code, by which its frames are known."""
+_first_names: dict[ModuleType, frozenset[str]] = {}
+"""The names that each module of the library had when a solution first imported it."""
 
 
 @lru_cache(maxsize=64)
@@ -21,6 +23,13 @@ def _compile(file: str, text: str) -> tuple[CodeType, dict[str, int]]:
     """The code, and the lines of its variables outside of functions."""
     tree = ast.parse(text, PREFIX + file)
     return compile(tree, PREFIX + file, "exec", dont_inherit=True), dict(_variables(tree.body, ""))
+
+
+def added_to_library() -> Iterator[object]:
+    """Yields the values that have been put into the modules which the solution has imported, under new names."""
+    for module, names in _first_names.items():
+        variables = vars(module)
+        yield from (variables[name] for name in variables.keys() - names - {"__warningregistry__"})
 
 
 def compile_ahead(files: Mapping[str, str]) -> None:
@@ -94,7 +103,10 @@ class Modules(UserModules):
         return _compile(f"{name}.py", self._files[f"{name}.py"])
 
     def _import_library(self, name: str, *arguments: Any) -> Any:
-        return import_library(self._allowed, name, *arguments)
+        module = import_library(self._allowed, name, *arguments)
+        if (whole := sys.modules.get(name)) is not None and whole not in _first_names:
+            _first_names[whole] = frozenset(vars(whole))
+        return module
 
     def changed_globals(self) -> Iterator[str]:
         for module, variable, place, first in self._globals:

@@ -97,8 +97,15 @@ def play(trial: MountedTrial, seed: int) -> Answer:
     decided = {number: judged for outcome in outcomes for number, judged in outcome.checks.items()}
     checks = [decided.get(number, Judged(UNTESTED, last.verdict.reason)) for number in range(len(scenario.checks))]
     figures = {name: measure.value for name, measure in measures_of(last.verdict, last.case.scenario.checks).items()}
-    faults = sorted({fault.action for fault in hitting(last.run)})
-    return Answer(checks, "", figures, last.run.meta.digest, len(last.run.records), faults)
+    return Answer(checks, "", figures, last.run.meta.digest, len(last.run.records), _kinds_of_faults(last.run))
+
+
+def _kinds_of_faults(run: Run) -> list[str]:
+    """Returns each action that has hit, alone and with each of its targets. A single host may be the one that hides."""
+    kinds = set()
+    for fault in hitting(run):
+        kinds |= {fault.action, *(f"{fault.action} {target}" for target in fault.targets)}
+    return sorted(kinds)
 
 
 def _error_of(run: Run, verdict: Verdict) -> str:

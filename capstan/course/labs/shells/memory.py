@@ -8,7 +8,7 @@ from io import IOBase, StringIO
 from logging import Logger
 from types import FunctionType, ModuleType
 
-from capstan.course.labs.process.modules import PREFIX
+from capstan.course.labs.process.modules import PREFIX, added_to_library
 from capstan.course.labs.shells import Shell
 
 LONGEST_RING = 100_000
@@ -16,8 +16,10 @@ LONGEST_RING = 100_000
 
 
 def values_held(*roots: object) -> int:
-    """Returns the number of values that the roots refer to. Each 8 bytes of a text or a number count as one more."""
-    found = _references(roots)
+    """Returns the number of values that the roots refer to, or that the solution keeps in a module of the library.
+
+    Each 8 bytes of a text or a number count as one more."""
+    found = _references([*roots, *(each for each in added_to_library() if not isinstance(each, ModuleType))])
     return len(found) + sum(map(_bytes, {id(value): value for value in found}.values())) // 8
 
 

@@ -119,6 +119,18 @@ def test_a_solution_that_withholds_its_answers_loses(lab, faults, edit, said):
 
 
 @pytest.mark.slow
+def test_one_of_several_hosts_cannot_hide_behind_the_crashes_of_the_others(lab):
+    silent = "refuses = host.name != 'server-0' or host.boot > 1"
+    start(
+        lab,
+        "nemesis: {hosts: [server], themes: [crashes], lanes: 1, for: 2s}",
+        (SILENT_AFTER_A_CRASH[0], silent),
+        count=3,
+    )
+    assert "ada: 0 of 100" in lab("check ada --search 0 --jobs 1 --seeds 20", 1)
+
+
+@pytest.mark.slow
 def test_check_plays_the_beginning_of_a_long_search_and_says_so(lab, monkeypatch):
     monkeypatch.setattr(definition, "_RUNS_IN_CHECK", 2)
     start(lab, DRAWN)

@@ -28,7 +28,9 @@ def test_each_lab_has_a_number_of_its_own():
     assert len(set(numbers)) == len(numbers)
 
 
-@pytest.mark.soak(name=["03-log", "04-disks", "05-reads", "12-kv", "13-snapshots", "14-members", "15-shards"])
+@pytest.mark.soak(
+    name=["03-log", "04-disks", "05-reads", "12-kv", "13-snapshots", "14-members", "15-shards", "16-primary-backup"]
+)
 @pytest.mark.parametrize("name", LABS)
 def test_the_lab_grades_fairly(name):
     lab = shipped_lab(name)

@@ -57,6 +57,8 @@ def test_a_server_with_bounded_statistics_keeps_its_points(broken, first, each):
         ("self.log = collections.deque()", "self.log.append(None)"),
         ("self.log = collections.deque(maxlen=10**9)", "self.log.append(now)"),
         ("self.log = ''", "self.log += '.'"),
+        ("functools.log = []", "functools.log.append(None)"),
+        ("vars(collections)['log'] = {}", "collections.log[now, number] = None"),
         ("self.log = io.StringIO()", "self.log.write('.')"),
         ("self.seen = 0", "self.seen |= 1 << number"),
         ("self.seen = set()", "self.seen.add(number // 50)"),
