@@ -206,6 +206,8 @@ class RunContext:
     """By kind: the revision of the run's latest own write. Conditions are not judged on an older view."""
     switched_off: set[str] = field(default_factory=set)
     """Machines without power. The clients on them do not run."""
+    left_nodes: set[str] = field(default_factory=set, init=False)
+    """The workers that are gone, and whose Nodes are still to be deleted."""
     joining: set[Address] = field(default_factory=set)
     """New members of the store that an action is still adding."""
     on_power: list[Callable[[], None]] = field(default_factory=list)

@@ -6,6 +6,7 @@ configuration. To remove one: the store's configuration first. So the file alway
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
 
 IN_FLIGHT = 0.01
 """Seconds after which the last requests of a host that has ended have been carried out."""
+_ATTEMPTS_AFTER_HEALING = 60
 _WITH_ETCD = {
     "store quota": "etcd reads its quota when it starts, so use `down`, then `up --store-option quotaBytes=BYTES`",
     "store backup": "use `etcdctl snapshot save`, as docs/reference/upstream.md shows",
@@ -143,6 +145,7 @@ async def add_workers(context: RunContext, machines: Sequence[str]) -> list[str]
     """Starts the hosts of new workers, and returns their names. The nodes get Ready a moment later."""
     for machine in machines:
         context.spec.check_worker(machine)
+    context.left_nodes.difference_update(machines)
     if context.environment.certify is not None:
         context.environment.certify(machines)
     hosts = [p for machine in machines for p in worker_hosts(context.spec, machine, context.environment.folders)]
@@ -155,7 +158,6 @@ async def add_workers(context: RunContext, machines: Sequence[str]) -> list[str]
 
 async def remove_worker(context: RunContext, machine: str) -> None:
     """Ends all hosts and containers of a worker for good, then deletes its Node."""
-    client = await context.client()
     hosts = [name for name, status in (await context.world.host_statuses()).items() if status.machine == machine]
     context.switch([machine], on=False)
     await context.world.poweroff(machine, PowerCut("kept"))
@@ -167,8 +169,24 @@ async def remove_worker(context: RunContext, machine: str) -> None:
         # On a stopped cluster, the kubelet may have booted in this very instant. Its registration would then arrive
         # after the deletion, and bring the Node back.
         await asyncio.sleep(IN_FLIGHT)
+    context.left_nodes.add(machine)
+    await _delete_node(context, machine)
+
+
+async def _delete_node(context: RunContext, machine: str) -> None:
     try:
-        context.wrote("Node", await client.delete("Node", machine))
+        context.wrote("Node", await (await context.client()).delete("Node", machine))
     except StatusError as error:
         if error.reason != "NotFound":
             raise
+    context.left_nodes.discard(machine)
+
+
+async def delete_left_nodes(context: RunContext) -> None:
+    """Deletes the Nodes of workers that have left while a fault kept the API away. They would never be Ready again."""
+    for _ in range(_ATTEMPTS_AFTER_HEALING):
+        with suppress(StatusError):
+            for machine in sorted(context.left_nodes):
+                await _delete_node(context, machine)
+            return
+        await asyncio.sleep(1)

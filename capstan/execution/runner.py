@@ -15,7 +15,7 @@ from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, Any
 
-from capstan.execution import cluster_hosts, cluster_setup, own_times
+from capstan.execution import cluster_hosts, cluster_setup, membership, own_times
 from capstan.execution.application_start import wait_for_application
 from capstan.execution.context import SIM, RunContext, RunEnvironment, cluster_spec
 from capstan.execution.disabling import disable_mechanisms
@@ -318,6 +318,7 @@ class Runner:
         if not self.scenario.awaits_recovery:
             return
         await cluster_setup.wait_for_stalled_members(self.context)
+        await membership.delete_left_nodes(self.context)
         if self.context.inspector is not None:
             from capstan.execution.inspection.recovery import recover
 

@@ -10,6 +10,7 @@ import os
 import resource
 import signal
 import socket
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any, NoReturn
@@ -76,7 +77,7 @@ class Forks:
     @contextmanager
     def on_one_core(self) -> Iterator[None]:
         """The worker and its forks take turns, and waking each other costs much less on one core than on two."""
-        if not hasattr(os, "sched_setaffinity"):
+        if sys.platform != "linux":
             yield
             return
         cores, core = os.sched_getaffinity(0), seal.present_core()

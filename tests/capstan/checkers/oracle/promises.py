@@ -174,4 +174,21 @@ def _volume_has_left(request, run):
     return has_left and all(each.condition.name == DB for each in run.moments if each.outcome == "violated")
 
 
-EXCUSES = (_volume_has_left, _lying_disks, _stale_member, _stateful_pod, _no_node_left, _deleted_node, _agent_kept_away)
+def _lost_events(request, run):
+    """An informer of Kubernetes never learns of a change that its watch has left out, so its pods stay as they were."""
+    is_of_pods = request.check in ("deleted-pods-end", "replicas-reached", "steady-state")
+    return is_of_pods and any(
+        fault.did("events missed") and "Pod" in fault.args.get("kinds", ()) for fault in run.strikes
+    )
+
+
+EXCUSES = (
+    _lost_events,
+    _volume_has_left,
+    _lying_disks,
+    _stale_member,
+    _stateful_pod,
+    _no_node_left,
+    _deleted_node,
+    _agent_kept_away,
+)
