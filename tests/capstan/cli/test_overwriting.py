@@ -139,7 +139,7 @@ WRITE_NO_FILE = {
     "cap": "more_paths --filename --values --exclude --config",
     "gym answer": "--filename",
     "lab check": "--lab",
-    "lab grade": "folders --key --lab --roster --again --trust-export",
+    "lab grade": "folders --key --lab --roster --again --trust-export --unconfined",
     "lab gradescope": "--key",
     "lab new": "--scenario --given",
     "lab run": "--bin --nodes-file --arrival",
