@@ -132,6 +132,8 @@ class Guards(io.TextIOBase):
 
         The solution can then cause a call from the event loop, without a line."""
         self.ticks_in_call = 0
+        self.has_answered = False
+        """From the beginning of an answer until the next request, the reason for a stop would not be read."""
         self.printed: list[str] = []
         self.printed_in_run = 0
 
@@ -288,6 +290,8 @@ class Guards(io.TextIOBase):
         if not _is_importing(frame):
             self._unreported += seconds
         self._extend_cpu_limit()
+        if self.has_answered:
+            return
         if self.overrun is not None:
             self._follow(self.overrun, frame)
         if not (place := _place(frame, unless_in=("importlib._bootstrap",))):

@@ -61,7 +61,7 @@ class Worker:
     def _next_request(self) -> list[Any]:
         if (frame := read_frame(self._requests)) is None:
             os._exit(0)
-        self._guards.ticks_in_call = 0
+        self._guards.ticks_in_call, self._guards.has_answered = 0, False
         request: list[Any] = decode(frame)
         return request
 
@@ -145,7 +145,9 @@ class Worker:
         return sorted({note for _, modules in self._hosts.values() for note in modules.changed_globals()})
 
     def _answer(self, outcome: str, value: Any) -> None:
-        self._answers.write(encode_frame(encode((outcome, value, "".join(self._guards.printed)))))
+        frame = encode_frame(encode((outcome, value, "".join(self._guards.printed))))
+        self._guards.has_answered = True
+        self._answers.write(frame)
         self._answers.flush()
         self._guards.printed.clear()
 

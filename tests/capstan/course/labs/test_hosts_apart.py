@@ -2,6 +2,8 @@
 
 import json
 import shutil
+import subprocess  # noqa: TID251
+import sys
 from dataclasses import replace
 from pathlib import Path
 
@@ -13,6 +15,7 @@ from capstan.course.labs import grading
 from capstan.course.labs.definition import edited, load_lab, shipped_lab
 from capstan.course.labs.process.client import SolutionProcess
 from capstan.course.labs.process.seal import common_lines
+from capstan.course.labs.process.values import decode, encode
 from capstan.course.labs.scenarios import trial
 from capstan.course.labs.scenarios.requests import SCENARIO, TRACE
 from capstan.course.labs.simulation import Solution
@@ -21,9 +24,11 @@ from capstan.report.walkthrough.words import every_step
 from capstan.scenario import reader
 from capstan.search.assumptions import assumptions_of
 from capstan.search.planner import Planner
+from cluster.base.framing import encode_frame, iter_frames
 from tests.algorithms.test_as_labs import GIVEN, new_lab_of
 from tests.algorithms.test_mistakes import FOLDER
 from tests.capstan.course.labs.scenario_lab import DISK, FORGETS, SERVER, doing, write_lab
+from tests.lanes import ROOT
 
 pytestmark = pytest.mark.slow
 
@@ -125,6 +130,25 @@ def test_a_host_finds_its_own_files_in_its_memory_and_nothing_of_the_trial(playe
 def test_what_no_host_can_do_stops_the_solution(played, forgery):
     sim = played(doing(forgery))
     assert (bool(sim.error), sim.judged) == (True, set())
+
+
+def test_a_limit_that_is_reached_during_an_answer_waits_for_the_next_request():
+    """A reason that followed an answer was lost, and the student read only that the process had ended."""
+    program = """
+import signal
+from capstan.course.labs.process.worker import Worker
+worker = Worker(100)
+worker._guards.overrun = lambda used: "too slow"
+worker._answer("ok", 1)
+worker._guards._tick(signal.SIGPROF, None)
+worker._answer("ok", worker._next_request())
+worker._next_request()
+worker._guards._tick(signal.SIGPROF, None)
+"""
+    requests = encode_frame(encode([2])) * 2
+    ended = subprocess.run([sys.executable, "-c", program], input=requests, capture_output=True, cwd=ROOT, check=False)
+    answers = [decode(frame)[:2] for frame, _ in iter_frames(ended.stdout)]
+    assert answers == [["ok", 1], ["ok", [2]], ["stopped", "too slow"]]
 
 
 def test_needless_messages_do_not_shorten_the_search(played, process):
