@@ -1,6 +1,7 @@
 """Decides how a hand-in's processes are kept from the teacher: which files they see, or which wrapper starts them."""
 
 import os
+import sys
 import tempfile
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -29,8 +30,10 @@ class Isolation:
         if self.wrap or self.unconfined or not (mechanism := first_available(*preferred)):
             return None
         machine = _machine_files(Path.cwd())
+        # Capstan's libraries may lie outside of Python's folders, as after `pip install --user`.
+        installed = (path for path in sys.path if path.endswith("-packages"))
         libraries = filter(os.path.isabs, os.environ.get("LD_LIBRARY_PATH", "").split(os.pathsep))
-        wanted = [*(ROOT / package for package in PACKAGES), *map(Path, libraries), *tools]
+        wanted = [*(ROOT / package for package in PACKAGES), *map(Path, (*installed, *libraries)), *tools]
         shown = {*machine.shown, *(step for path in wanted if os.path.exists(path) for step in with_links(path))}
         private = (*self.private, ROOT / "labs", ROOT / LABS_IN_WHEEL, Path(tempfile.gettempdir()))
         hidden = {os.path.realpath(path) for path in private if os.path.exists(path)}

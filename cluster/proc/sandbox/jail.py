@@ -185,7 +185,8 @@ def _hold_container(sandbox: Sandbox, cwd: str, failures: int) -> NoReturn:
         refused_calls.install(has_namespaces=True)  # the program can trace this process, and make calls through it
         signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # so the kernel reaps the orphans that it inherits
         close_all_but([failures])
-        os.closerange(0, 3)
+        for standard in range(3):
+            os.close(standard)
         os.execvpe(_FOR_EVER[0], _FOR_EVER, {})
     except OSError as error:
         os.write(failures, _describe(error))
