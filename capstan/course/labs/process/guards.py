@@ -133,7 +133,7 @@ class Guards(io.TextIOBase):
         The solution can then cause a call from the event loop, without a line."""
         self.ticks_in_call = 0
         self.has_answered = False
-        """From the beginning of an answer until the next request, the reason for a stop would not be read."""
+        """No stop is reported between an answer and the next request, because its reason would not be read."""
         self.printed: list[str] = []
         self.printed_in_run = 0
 

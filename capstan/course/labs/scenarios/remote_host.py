@@ -156,7 +156,7 @@ class RemoteHost:
         return [name for name in self._host.names() if name.rpartition("-")[0] in self._config.around.growing]
 
     def _in_flight(self) -> dict[str, int]:
-        """Those of other hosts would tell of messages that have not arrived."""
+        """Returns only this host's bytes, since those of others would reveal messages that have not arrived."""
         return {self._host.name: self._host.in_flight().get(self._host.name, 0)}
 
     def _refuse(self, dst: str, kind: str) -> int:
